@@ -89,6 +89,7 @@ static void check_same(const struct receipt *before, const struct receipt *after
 	check_text(before->key_id, after->key_id);
 	check_text(before->reason, after->reason);
 	check_text(before->credential, after->credential);
+	check_text(before->upstream_model, after->upstream_model);
 	check_text(before->cache_status, after->cache_status);
 	check_text(before->client_certificate, after->client_certificate);
 	check_text(before->error.code, after->error.code);
@@ -208,6 +209,8 @@ static void draw_receipt(struct input *input, struct receipt *r)
 	draw_decision(input, r);
 	r->error.code = draw_text(input);
 	r->error.message = draw_text(input);
+	r->model = draw_text(input);
+	r->upstream_model = draw_text(input);
 	r->address = draw_text(input);
 	r->agent = draw_text(input);
 	for (unsigned i = input_byte(input) % (COST_ITEMS_MAX + 2); i > 0; i--) {

@@ -452,6 +452,27 @@ static void read_wait(struct decoder *d, struct receipt_wait *wait)
 	d->in.bad |= !wait->scope.data;
 }
 
+/* The name usually ends the model's id, and then its size is enough. After a size of 0 it follows in full. */
+static void write_upstream_model(struct encoder *e, const struct receipt *r)
+{
+	struct slice name = slice_of(r->upstream_model.data, cut(r->upstream_model, TEXT_BYTES_MAX));
+	bool ends_id = name.size && slice_ends_with(slice_of(r->model.data, cut(r->model, TEXT_BYTES_MAX)), name);
+
+	write_byte(e, ends_id ? (unsigned)name.size : 0, TEXT_BYTES_MAX);
+	if (!ends_id)
+		write_text(e, &name);
+}
+
+static void read_upstream_model(struct decoder *d, struct receipt *r)
+{
+	size_t size = at_most(d, read_byte(d, TEXT_BYTES_MAX), r->model.size);
+
+	if (size)
+		r->upstream_model = slice_after(r->model, r->model.size - size);
+	else
+		read_text(d, &r->upstream_model);
+}
+
 /* The list price follows only if the caller paid. */
 static void write_payer(struct encoder *e, const struct receipt *r)
 {
@@ -528,6 +549,7 @@ enum {
 	BYTES_address = 1 + RECEIPT_ADDRESS_BYTES_MAX,
 	BYTES_agent = 1 + RECEIPT_AGENT_BYTES_MAX,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
+	BYTES_upstream_model = 1 + BYTES_text,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
 	BYTES_reason = BYTES_long_text,
 	BYTES_message = 2 + MESSAGE_BYTES_MAX,

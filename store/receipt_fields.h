@@ -59,7 +59,7 @@ enum receipt_miss {
 	MISS_COUNT
 };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 22784 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 23040 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048, RECEIPT_ADDRESS_BYTES_MAX = 16, RECEIPT_AGENT_BYTES_MAX = 32 };
 
 struct receipt_candidate {
@@ -130,7 +130,7 @@ struct receipt {
 	bool has_score;
 	uint32_t score_milli;
 	/* execution */
-	struct slice provider, model, credential, provider_request_id;
+	struct slice provider, model, upstream_model, credential, provider_request_id;
 	uint64_t latency_ns, ttft_ns, overhead_ns; /* ttft_ns 0: none */
 	uint64_t queued_ns;
 	struct receipt_wait money_wait;
@@ -310,7 +310,9 @@ struct receipt {
 	STORED(12, checks, r->checks) \
 	SHOWN(r, 81, "guardrails.checks", checks, "The hooks that ran, in order.") \
 	STORED(13, wait, r->money_wait) \
-	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, "Its first wait for money that other calls had reserved.")
+	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, "Its first wait for money that other calls had reserved.") \
+	STORED(13, upstream_model, *r) \
+	SHOWN(r->upstream_model, 58, "execution.upstream_model", text, "The provider's name of the last model tried.")
 
 #define RECEIPT_WAIT_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(13, text, r->scope, 0, "scope", required_text, "Whose budget it was, such as `key` or `team`.") \

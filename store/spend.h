@@ -27,7 +27,8 @@ struct spend_export {
 
 static inline bool spend_is_split(const struct store_query *query)
 {
-	return query->then == DIMENSION_MODEL || query->then == DIMENSION_PROVIDER || query->then == DIMENSION_USER;
+	return query->then == DIMENSION_MODEL || query->then == DIMENSION_PROVIDER || query->then == DIMENSION_USER ||
+	       query->then == DIMENSION_CREDENTIAL || query->then == DIMENSION_REQUESTED_MODEL;
 }
 
 /* Reads a statement's `then`. False: its rows cannot be split by that. */

@@ -90,7 +90,7 @@ static void draw_states(struct routing *r)
 		struct deployment *d = view->options[rand_below(rand, view->option_count)].of;
 		struct health_state *s = d->health.states;
 
-		peak_ewma_add(&d->states->ewma[BALANCE_UNARY][0], rand_below(rand, 2 * NS_PER_S), r->now_ns);
+		latency_ewma_add(&d->states->ewma[BALANCE_UNARY][0], rand_below(rand, 2 * NS_PER_S), r->now_ns);
 		metric_set(&s->in_flight, rand_below(rand, 32));
 		s->breaker.state = rand_below(rand, 10) ? BREAKER_CLOSED : BREAKER_OPEN;
 		s->breaker.until_ns = r->now_ns + rand_below(rand, NS_PER_S);

@@ -470,7 +470,7 @@ static void check_rules(struct settings_load *load, const struct declared *model
 	const struct routing_features *routing = &load->settings->routing.more;
 	const struct config_node *list = config_member(node, "rules");
 	const struct config_entry *entry = list ? list->first : NULL;
-	unsigned shadowed_by;
+	unsigned shadowed_by, oversubscribed = rules_oversubscribed(routing->rules, routing->rule_count);
 
 	for (unsigned i = 0; i < routing->rule_count; i++, entry = next_entry(entry)) {
 		const char *model = routing->rules[i].use_model;
@@ -482,6 +482,11 @@ static void check_rules(struct settings_load *load, const struct declared *model
 				"this node has no region, so rule %u does not match here (expected a top-level line such as "
 				"\"region: %s\", if it lies there)",
 				i + 1, routing->rules[i].region);
+		if (i == oversubscribed)
+			settings_error(load, config_member(value_of(entry), "when"), "percent",
+				"with rule %u, the shares of one model exceed 100 (expected less, or no percent in a rule "
+				"for all other callers)",
+				i + 1);
 		if (rules_unreachable(routing->rules, i + 1, i, &shadowed_by) > i)
 			continue;
 		if (shadowed_by == i)

@@ -38,6 +38,9 @@ struct rule_settings {
 	struct day_span time_of_day;
 	char *model;  /* as asked for; NULL: any */
 	char *region; /* of the node; NULL: any */
+	char *team;   /* of the key; NULL: any */
+	bool has_percent;
+	int32_t percent_centi; /* of callers */
 	unsigned tag_count;
 	struct named_value *tags;
 	char *use_model;     /* NULL: as asked for */

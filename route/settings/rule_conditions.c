@@ -1,4 +1,4 @@
-/* Finds the rules that no request can reach. */
+/* Finds the rules that no request can reach, or fewer than they ask for. */
 #include "route/settings/rule_conditions.h"
 
 /* True if `earlier` accepts every value that `later` does. */
@@ -55,6 +55,8 @@ static bool covers(const struct rule_settings *earlier, const struct rule_settin
 
 	if (!covers_text(earlier->model, later->model) || !covers_text(earlier->region, later->region))
 		return false;
+	if (earlier->has_percent || !covers_text(earlier->team, later->team))
+		return false;
 	if (!covers_choice(earlier->has_schema, later->has_schema) ||
 		!covers_choice(earlier->has_tools, later->has_tools) ||
 		!covers_choice(earlier->has_images, later->has_images) ||
@@ -79,4 +81,37 @@ unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, un
 				return i;
 			}
 	return count;
+}
+
+static int64_t shares_of(const struct rule_settings *rules, unsigned count, const char *model, const char *team)
+{
+	int64_t sum_centi = 0;
+
+	for (const struct rule_settings *rule = rules; rule < rules + count; rule++)
+		if (rule->has_percent && covers_text(rule->model, model) && covers_text(rule->team, team))
+			sum_centi += rule->percent_centi;
+	return sum_centi;
+}
+
+/* A rule for any model or team shares callers with each that names one. */
+static bool is_oversubscribed(const struct rule_settings *rules, const struct rule_settings *last)
+{
+	unsigned count = (unsigned)(last - rules) + 1;
+
+	for (const struct rule_settings *of_model = last->model ? last : rules; of_model <= last; of_model++)
+		for (const struct rule_settings *of_team = last->team ? last : rules;
+			of_model->has_percent && of_team <= last; of_team++)
+			if (of_team->has_percent &&
+				shares_of(rules, count, of_model->model, of_team->team) > RULE_PLACES)
+				return true;
+	return false;
+}
+
+unsigned rules_oversubscribed(const struct rule_settings *rules, unsigned count)
+{
+	unsigned i = 0;
+
+	while (i < count && !(rules[i].has_percent && is_oversubscribed(rules, &rules[i])))
+		i++;
+	return i;
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-enum { DAY_MINUTES = 24 * 60 };
+enum { DAY_MINUTES = 24 * 60, RULE_PLACES = 10000 /* one for each hundredth of a percent */ };
 
 /* The values that a comparison accepts; none if least > most. */
 struct comparison_range {
@@ -52,6 +52,9 @@ static inline bool rule_tags_match(const struct key_settings *key, const struct 
 			return false;
 	return true;
 }
+
+/* Returns the first rule whose `percent` takes the shares of some model and team beyond 100, or else `count`. */
+unsigned rules_oversubscribed(const struct rule_settings *rules, unsigned count);
 
 /*
  * Returns the first unreachable rule at or after `from`, or `count` if there is none. *shadowed_by is an earlier rule

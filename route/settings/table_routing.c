@@ -2,6 +2,7 @@
 #include "route/settings/tables.h"
 
 #include "route/settings/preferences.h"
+#include "route/settings/rule_conditions.h"
 
 static const char *const priority_names[] = {"cost", "latency", "quality", NULL};  /* enum route_priority */
 static const char *const bucket_names[] = {"simple", "standard", "complex", NULL}; /* enum route_bucket */
@@ -49,6 +50,15 @@ static const struct schema_field when_fields[] = {
 		.meaning = "The request's time. A span may cross midnight."},
 	ROW_TEXT("model", struct rule_settings, model, "The model's name as the request gives it."),
 	ROW_TEXT("region", struct rule_settings, region, "This node's `region`."),
+	ROW_TEXT("team", struct rule_settings, team, "The id of the key's team."),
+	{.name = "percent",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct rule_settings, percent_centi),
+		PRESENT(struct rule_settings, has_percent),
+		.digits = 2,
+		.max = RULE_PLACES,
+		.absent = -1,
+		.meaning = "This [share of callers](../routing.md#try-a-new-model)."},
 	{.name = "key_tag",
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct rule_settings, tags),

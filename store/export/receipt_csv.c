@@ -47,7 +47,8 @@
 	COLUMN("paid_by", csv_text, receipt_payer_name(r->paid_by_caller))                                             \
 	COLUMN("list_usd", print_list_usd, r)                                                                          \
 	COLUMN("provider_request_id", csv_text, r->provider_request_id)                                                \
-	COLUMN("user_name", csv_text, r->user_name)
+	COLUMN("user_name", csv_text, r->user_name)                                                                    \
+	COLUMN("upstream_model", csv_text, r->upstream_model)
 
 static void print_boolean(struct text *csv, bool value)
 {

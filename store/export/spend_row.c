@@ -10,7 +10,7 @@
 
 #include <endian.h>
 
-enum { PARTS_MAX = 3, DATE_BYTES = 10 };
+enum { PARTS_MAX = 4, DATE_BYTES = 10 };
 
 /* Sets the column names for the NUL-separated parts of a name, and returns their count. */
 static unsigned part_names(const struct store_query *query, const char *names[static PARTS_MAX])
@@ -26,7 +26,7 @@ static unsigned part_names(const struct store_query *query, const char *names[st
 		names[count++] = counter_dimension_name(dimension);
 	if (dimension == COUNTER_TAG)
 		names[count++] = "value";
-	else if (spend_is_split(query))
+	if (spend_is_split(query))
 		names[count++] = dimension_names[query->then];
 	return count;
 }

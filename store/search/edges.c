@@ -139,11 +139,20 @@ const struct total_name total_names[COUNTER_DIMENSIONS] = {
 };
 
 /* Every call is in one row, where a part that it lacks is empty. So such a statement needs no remainder. */
-static int add_split(struct edges *edges, enum counter_dimension by, const struct edge_calls *calls)
+static int add_split(struct edges *edges, const struct store_query *query, const struct edge_calls *calls)
 {
-	struct slice parts[4] = {calls->first, calls->second, calls->then};
+	enum counter_dimension by = query->dimension;
+	struct slice parts[5] = {calls->first, calls->second, calls->then};
+	unsigned count = 3;
 
-	for (unsigned i = 0; i < 3; i++)
+	if (by == COUNTER_TAG) {
+		parts[count++] = calls->then;
+		parts[1] = query->spend_export->tag;
+		parts[2] = calls->second;
+		if (!slice_equal(slice_cut(&parts[2], '='), parts[1]))
+			parts[2] = SLICE_NONE;
+	}
+	for (unsigned i = 0; i < count; i++)
 		parts[i] = parts[i].size ? parts[i] : SLICE("");
 	return edges_add(edges, by, SLICE(""), parts + (total_names[by].first == DIMENSION_NONE), &calls->sum);
 }
@@ -162,7 +171,7 @@ int edges_add_calls(struct edges *edges, const struct store_query *query, const 
 	if (rc == 0 && by == COUNTER_DAY)
 		return edges_add(edges, by, day, &SLICE_NONE, &calls->sum);
 	if (rc == 0 && spend_is_split(query))
-		return add_split(edges, by, calls);
+		return calls->in_total ? add_split(edges, query, calls) : 0;
 	if (rc < 0 || by == COUNTER_WORKSPACE || !calls->second.size)
 		return rc;
 	if (by == COUNTER_TAG) {
@@ -184,6 +193,11 @@ static struct slice text_at(const struct column *const *columns, enum dimension 
 	return column ? column->names[column->values[row]] : SLICE_NONE;
 }
 
+bool edges_is_statement_tag(const struct store_query *query, struct slice tag)
+{
+	return tag.size && slice_equal(slice_cut(&tag, '='), query->spend_export->tag);
+}
+
 int edges_add_call(struct edges *edges, const struct search *search, const struct column *const *columns, size_t row)
 {
 	const struct total_name *name = &total_names[search->query->dimension];
@@ -195,6 +209,12 @@ int edges_add_call(struct edges *edges, const struct search *search, const struc
 		.then = spend_is_split(search->query) ? text_at(columns, search->query->then, 0, row) : SLICE_NONE};
 	int rc = 0;
 
+	if (name->second == DIMENSION_TAG && spend_is_split(search->query)) {
+		for (unsigned i = 0; i < count && !edges_is_statement_tag(search->query, call.second); i++)
+			call.second = text_at(columns, DIMENSION_TAG, i, row);
+		call.in_total = true;
+		return edges_add_calls(edges, search->query, &call);
+	}
 	for (unsigned i = 0; rc == 0 && i < count; i++) {
 		call.second = text_at(columns, name->second, i, row);
 		call.in_total = i == 0;

@@ -50,6 +50,9 @@ struct edge_calls {
 	struct slice then; /* only where spend_is_split() */
 };
 
+/* Whether "name=value" is of the statement's tag. Where a receipt repeats a name, its first value counts. */
+bool edges_is_statement_tag(const struct store_query *query, struct slice tag);
+
 int edges_add_calls(struct edges *edges, const struct store_query *query, const struct edge_calls *calls);
 
 /* For collectors of such rows. `columns` has COLUMN_BLOOM places, and edges_fetch() fills some, or sets search->error.

@@ -23,6 +23,8 @@ const char *const dimension_names[DIMENSION_NONE + 1] = {
 	[DIMENSION_ADDRESS] = "address",
 	[DIMENSION_PERSONAL_KEY] = "personal_key",
 	[DIMENSION_MISS] = "prompt_cache_miss",
+	[DIMENSION_CREDENTIAL] = "credential",
+	[DIMENSION_REQUESTED_MODEL] = "requested_model",
 	[DIMENSION_TAG] = "tag",
 	[DIMENSION_DAY] = "day",
 	[DIMENSION_HOUR] = "hour",
@@ -42,6 +44,7 @@ static const size_t member_offsets[DIMENSION_TAG] = {
 	[DIMENSION_RUN] = offsetof(struct receipt, run),
 	[DIMENSION_AGENT] = offsetof(struct receipt, agent),
 	[DIMENSION_PERSONAL_KEY] = offsetof(struct receipt, personal_key_id),
+	[DIMENSION_REQUESTED_MODEL] = offsetof(struct receipt, requested_model),
 };
 
 static void add_guardrail(const struct receipt *receipt, struct text *text)
@@ -63,9 +66,16 @@ static void add_guardrail(const struct receipt *receipt, struct text *text)
 	}
 }
 
-bool guardrail_value_has(struct slice value, struct slice wanted)
+bool dimension_selects(enum dimension dimension, struct slice value, struct slice wanted)
 {
-	for (struct slice rest = value; rest.size;)
+	struct slice rest = value;
+
+	if (dimension == DIMENSION_CREDENTIAL && rest.size) {
+		slice_cut(&rest, '/');
+		if (slice_equal(rest, wanted))
+			return true;
+	}
+	while (dimension == DIMENSION_GUARDRAIL && rest.size)
 		if (slice_equal(slice_cut(&rest, ','), wanted))
 			return true;
 	return slice_equal(value, wanted);
@@ -94,6 +104,10 @@ static struct slice derived_value(const struct receipt *receipt, unsigned dimens
 	case DIMENSION_ADDRESS:
 		receipt_print_address(receipt->address, &text);
 		break;
+	case DIMENSION_CREDENTIAL:
+		if (receipt->credential.size)
+			text_append(&text, receipt->provider, "/", receipt->credential);
+		break;
 	case DIMENSION_MISS:
 		return receipt_miss_name(receipt->miss);
 	default:
@@ -118,10 +132,8 @@ static bool has_value(const struct receipt *receipt, enum dimension dimension, s
 	unsigned count = dimension == DIMENSION_TAG && wanted.size ? receipt->tag_count : 1;
 	char memory[DIMENSION_VALUE_BYTES];
 
-	if (dimension == DIMENSION_GUARDRAIL)
-		return guardrail_value_has(dimension_value(receipt, dimension, memory), wanted);
 	for (unsigned i = 0; i < count; i++)
-		if (slice_equal(wanted, dimension_value(receipt, dimension + i, memory)))
+		if (dimension_selects(dimension, dimension_value(receipt, dimension + i, memory), wanted))
 			return true;
 	return false;
 }

@@ -27,6 +27,8 @@ enum dimension {
 	DIMENSION_ADDRESS,
 	DIMENSION_PERSONAL_KEY,
 	DIMENSION_MISS,
+	DIMENSION_CREDENTIAL, /* "provider/credential", since providers may use the same names */
+	DIMENSION_REQUESTED_MODEL,
 	DIMENSION_TAG, /* "name=value"; a receipt has several */
 	FILTER_DIMENSIONS,
 	DIMENSION_DAY = FILTER_DIMENSIONS,
@@ -46,8 +48,13 @@ struct receipt_filter {                         /* zeroed: every receipt */
 
 bool filter_matches(const struct receipt_filter *filter, const struct receipt *receipt);
 
-/* Whether a value of DIMENSION_GUARDRAIL is `wanted`, or lists it. */
-bool guardrail_value_has(struct slice value, struct slice wanted);
+/* A filter on these also selects by a part of the value: one of a guardrail's kinds, or a credential's own name. */
+static inline bool dimension_has_parts(enum dimension dimension)
+{
+	return dimension == DIMENSION_GUARDRAIL || dimension == DIMENSION_CREDENTIAL;
+}
+
+bool dimension_selects(enum dimension dimension, struct slice value, struct slice wanted);
 
 enum { DIMENSION_VALUE_BYTES = 512 };
 

@@ -18,7 +18,7 @@
 #include "store/search/names.h"
 
 enum {
-	SEGMENT_VERSION = 7, /* the indexer removes the rows of older ones */
+	SEGMENT_VERSION = 8, /* the indexer removes the rows of older ones */
 	SEGMENT_ROWS = 8192, /* a search reads up to this many of the newest receipts in full */
 	SEGMENT_ROWS_MAX = SEGMENT_ROWS + BLOCK_RECEIPTS_MAX,
 	PLACE_INDEX_BITS = 16, /* a receipt's place is block << 16 | its index in the block */

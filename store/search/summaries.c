@@ -12,20 +12,21 @@
 enum {
 	DAY_KEY_BYTES = 5,
 	HEAD_BYTES = DAY_KEY_BYTES + 2,
-	NAME_PARTS = 6,
-	KEY_BYTES = HEAD_BYTES + NAME_PARTS * DIMENSION_VALUE_BYTES,
+	NAME_PARTS = 7,
+	KEY_BYTES = HEAD_BYTES + (NAME_PARTS + RECEIPT_TAGS_MAX) * DIMENSION_VALUE_BYTES,
+	ROW_BYTES = 1024, /* a longer key counts as several rows */
 	STORED_FIGURES = (FIGURES_OF_SPEND | FIGURES_OF_CACHE | 1 << FIGURE_ERRORS) & ~(1 << FIGURE_SAVINGS),
 	WHOLE_DAY = 255,
 	ROWS_A_DAY = SPEND_ROWS_MAX, /* of each kind, for a workspace; clients choose tags and users */
 	REMOVALS_A_STEP = 2048,
 };
 
-enum kind { KIND_CALLS = 'c', KIND_COUNT = 'n', KIND_TAGS = 't' };
+enum kind { KIND_CALLS = 'c', KIND_COUNT = 'n', KIND_SPLIT = 's', KIND_TAGS = 't' };
 
 #define QUARTER_NS (900 * NS_PER_S)
 
-static const enum dimension name_parts[NAME_PARTS] = {
-	DIMENSION_WORKSPACE, DIMENSION_TEAM, DIMENSION_KEY, DIMENSION_USER, DIMENSION_MODEL, DIMENSION_PROVIDER};
+static const enum dimension name_parts[NAME_PARTS] = {DIMENSION_WORKSPACE, DIMENSION_TEAM, DIMENSION_KEY,
+	DIMENSION_USER, DIMENSION_MODEL, DIMENSION_PROVIDER, DIMENSION_CREDENTIAL};
 
 static struct packer key_of_day(char *memory, size_t bytes, uint32_t day)
 {
@@ -127,10 +128,14 @@ void summaries_add(struct summaries *summaries, const struct receipt *receipt, u
 {
 	uint32_t day = (uint32_t)(receipt->wall_ns / NS_PER_DAY);
 	uint8_t quarter = borders_month(day) ? (uint8_t)(receipt->wall_ns % NS_PER_DAY / QUARTER_NS) : WHOLE_DAY;
+	enum dimension parts[NAME_PARTS + RECEIPT_TAGS_MAX];
 
 	if (day + SUMMARY_DAYS < now_ns / NS_PER_DAY)
 		return;
-	add(summaries, receipt, KIND_CALLS, quarter, name_parts, NAME_PARTS);
+	for (unsigned i = 0; i < NAME_PARTS + receipt->tag_count; i++)
+		parts[i] = i < NAME_PARTS ? name_parts[i] : DIMENSION_TAG + i - NAME_PARTS;
+	add(summaries, receipt, KIND_CALLS, quarter, parts, NAME_PARTS);
+	add(summaries, receipt, KIND_SPLIT, quarter, parts, NAME_PARTS + receipt->tag_count);
 	for (unsigned i = 0; quarter != WHOLE_DAY && i < receipt->tag_count; i++)
 		add(summaries, receipt, KIND_TAGS, quarter, (enum dimension[]){DIMENSION_WORKSPACE, DIMENSION_TAG + i},
 			2);
@@ -155,7 +160,8 @@ static int count_row(struct summaries *counts, struct kv *kv, struct slice row_k
 	count = &sum->figures.counter.receipts;
 	if (!*count)
 		rc = kv_get_numbers(kv, KV_INDEX, text_slice(&key), count, 1, 1);
-	return rc < 0 ? rc : ++*count <= ROWS_A_DAY;
+	*count += howmany(row_key.size, ROW_BYTES);
+	return rc < 0 ? rc : *count <= ROWS_A_DAY;
 }
 
 static int put_row(
@@ -223,12 +229,12 @@ struct reading {
 	uint64_t *missing;
 };
 
-/* Takes a name apart, by dimension. A tag's row has only the workspace and the tag. */
+/* Takes a name apart, by dimension. A 't' row has only the workspace. The tags are the rest, which may be none. */
 static void read_name(enum kind kind, struct slice name, struct slice values[static DIMENSION_NONE + 1])
 {
 	for (unsigned i = 0; i < (kind == KIND_TAGS ? 1 : NAME_PARTS); i++)
 		values[name_parts[i]] = slice_cut(&name, '\0');
-	values[DIMENSION_TAG] = kind == KIND_TAGS ? name : SLICE_NONE;
+	values[DIMENSION_TAG] = name;
 }
 
 bool summaries_have(enum dimension dimension)
@@ -267,6 +273,15 @@ int summaries_each(struct kv *kv, uint32_t day, summary_visit *visit, void *cont
 	return kv_each(kv, KV_INDEX, packed(&prefix), visit_row, &(struct visitor){visit, context});
 }
 
+static struct slice statement_tag(const struct store_query *query, struct slice tags)
+{
+	struct slice tag = SLICE_NONE;
+
+	while (tags.size && !edges_is_statement_tag(query, tag))
+		tag = slice_cut(&tags, '\0');
+	return tag;
+}
+
 /* `key` begins with the kind. */
 static int read_row(void *context, struct slice key, struct slice value)
 {
@@ -280,10 +295,11 @@ static int read_row(void *context, struct slice key, struct slice value)
 	uint64_t start_ns = reading->day_ns + (quarter == WHOLE_DAY ? 0 : quarter * QUARTER_NS);
 	uint64_t end_ns = start_ns + (quarter == WHOLE_DAY ? NS_PER_DAY : QUARTER_NS);
 	bool is_within = start_ns >= reading->since_ns && end_ns <= reading->until_ns;
-	struct edge_calls calls = {.in_total = kind == KIND_CALLS};
+	bool by_tag = query->dimension == COUNTER_TAG, is_split = spend_is_split(query);
+	struct edge_calls calls = {.in_total = kind == (by_tag && is_split ? KIND_SPLIT : KIND_CALLS)};
 	struct summary_sum sum;
 
-	if (u.bad || (kind != KIND_CALLS && query->dimension != COUNTER_TAG))
+	if (u.bad || !(calls.in_total || (by_tag && !is_split && kind != KIND_SPLIT)))
 		return 0;
 	if (kind == KIND_COUNT) { /* The totals would not show that rows of tags are missing. */
 		u = unpacker_over(value);
@@ -294,14 +310,16 @@ static int read_row(void *context, struct slice key, struct slice value)
 		(!is_within && end_ns > reading->since_ns && start_ns < reading->until_ns) || read_sum(value, &sum) < 0)
 		return 0;
 	calls.sum = sum.figures.counter;
-	if (kind == KIND_CALLS)
+	if (kind == KIND_SPLIT)
+		values[DIMENSION_TAG] = statement_tag(query, values[DIMENSION_TAG]);
+	if (calls.in_total)
 		*reading->missing -= MIN(*reading->missing, calls.sum.receipts);
 	if (!is_within)
 		return 0;
 	calls.workspace = values[DIMENSION_WORKSPACE];
 	calls.first = values[by->first];
 	calls.second = values[by->second];
-	calls.then = spend_is_split(query) ? values[query->then] : SLICE_NONE;
+	calls.then = is_split ? values[query->then] : SLICE_NONE;
 	return reading->edges->count > SPEND_ROWS_MAX ? -E2BIG : edges_add_calls(reading->edges, query, &calls);
 }
 
@@ -312,8 +330,11 @@ int summaries_read(const struct search *search, uint32_t day, uint64_t since_ns,
 	char memory[DAY_KEY_BYTES];
 	struct packer prefix = key_of_day(memory, sizeof(memory), day);
 
-	/* A limited admin's statement by tag would need the tags of each team on every day. */
-	if (!query->spend_export->is_of_month || (query->dimension == COUNTER_TAG && query->filter.bounds))
+	if (!query->spend_export->is_of_month)
+		return 0;
+	/* A limited admin's statement by tag would need a 't' row of each team on every day. */
+	if (spend_is_split(query) ? !summaries_have(query->then)
+				  : query->dimension == COUNTER_TAG && query->filter.bounds)
 		return 0;
 	return kv_each(search->kv, KV_INDEX, packed(&prefix), read_row,
 		&(struct reading){query, day * NS_PER_DAY, since_ns, until_ns, edges, missing});

@@ -2,12 +2,14 @@
  * What statements, breakdowns and histograms need of receipts that have expired. Retention adds each receipt that it
  * erases to a summary, in the same batch, so a receipt is either there or summed. Rows of KV_INDEX:
  *
- *   'z' be32 day, 'c', u8 quarter, workspace NUL team NUL key NUL user NUL model NUL provider  ->  struct summary_sum
- *   'z' be32 day, 't', u8 quarter, workspace NUL tag                                           ->  likewise
- *   'z' be32 day, 'n', 'c' or 't', workspace  ->  u64: how many such rows it has asked for
+ *   'z' be32 day, 'c', u8 quarter, workspace NUL team NUL key NUL user NUL model NUL provider NUL credential
+ *                                                                     ->  struct summary_sum
+ *   'z' be32 day, 's', u8 quarter, the same, and NUL tag for each tag  ->  likewise, for a statement by tag with `then`
+ *   'z' be32 day, 't', u8 quarter, workspace NUL tag                   ->  likewise
+ *   'z' be32 day, 'n', 'c', 's' or 't', workspace  ->  u64: how many such rows it has asked for; a long one counts more
  *
  * In any time zone, a month begins on a quarter of an hour within the first or the last day of a month in UTC. Only
- * those days are summed by the quarter, and only they have rows of tags. A workspace gets a bounded number of rows a
+ * those days are summed by the quarter, and only they have 't' rows. A workspace gets a bounded number of rows a
  * day, and they go after SUMMARY_DAYS. A statement that needs a missing row is refused, as for missing receipts.
  */
 #ifndef STORE_SEARCH_SUMMARIES_H

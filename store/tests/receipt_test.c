@@ -48,6 +48,7 @@ static void fill_longest(struct receipt *r)
 	r->fallback_served = true;
 	r->error = (struct receipt_error){text, text, text, text, text, text};
 	r->provider_request_id = r->user_name = text;
+	r->upstream_model = SLICE("a name that does not end the model's id");
 	r->paid_by_caller = true;
 	r->list_nusd = INT64_MAX;
 	r->output_cap_tokens = UINT32_MAX;
@@ -253,7 +254,8 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 /*
  * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts,
  * version 9 two without a provider's id, version 10 one without a wait, version 11 one without a name,
- * version 12 nine without items, checks or a client, and version 13 one without a wait for money.
+ * version 12 nine without items, checks or a client, and version 13 three without a wait for money or an upstream
+ * model.
  */
 static void reads_records_of_version_6(void **state)
 {
@@ -263,7 +265,7 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 21), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 23), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 

@@ -110,6 +110,8 @@ const struct receipt_parameter receipt_parameters[] = {
 	{"endpoint", "string", "An endpoint, as PROJECT/SLUG.", EQUALS(ENDPOINT)},
 	{"model", "string", "The model that served or was tried last.", EQUALS(MODEL)},
 	{"provider", "string", "That model's provider.", EQUALS(PROVIDER)},
+	{"credential", "string", "Its credential, as NAME or PROVIDER/NAME.", EQUALS(CREDENTIAL)},
+	{"requested_model", "string", "The model as the request named it.", EQUALS(REQUESTED_MODEL)},
 	{"api", "string", "The API that was called, such as chat.completions.", EQUALS(API)},
 	{"tag", "string", "A tag, as NAME=VALUE.", EQUALS(TAG)},
 	{"cache", "string", "What the cache did.", EQUALS(CACHE),

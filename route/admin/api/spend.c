@@ -64,7 +64,8 @@ static void refuse_parameter(struct request *request, struct slice name)
 	request_refuse_invalid(request, SLICE("invalid_query"),
 		SLICE("Parameters are by (key, team, workspace, user, run, project, endpoint, model, provider, tag, error_code or day), "
 		      "from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), team, key, user, "
-		      "format (csv, jsonl, or json for spend), limit, and with json cursor."),
+		      "format (csv, jsonl, or json for spend), limit, and with json cursor. "
+		      "/admin/spend/breakdown has more groups and filters, such as credential and requested_model."),
 		name);
 }
 
@@ -183,8 +184,7 @@ static struct slice read_statement(
 			return name;
 	if (!query->to_day)
 		return SLICE("month");
-	if ((spend_is_split(query) && query->dimension == COUNTER_TAG) ||
-		(query->then == DIMENSION_USER && query->dimension == COUNTER_USER))
+	if (query->then == DIMENSION_USER && query->dimension == COUNTER_USER)
 		return SLICE("then");
 	export->is_statement = query->dimension != COUNTER_KEY && query->dimension != COUNTER_WORKSPACE && !spend_is_split(query);
 	export->is_of_month = true;
@@ -201,8 +201,8 @@ static void admin_statement(struct request *request)
 	if (wrong.data) {
 		request_refuse_invalid(request, SLICE("invalid_query"),
 			SLICE("Parameters are month (such as 2026-01; it is required), by (team, user, tag, key or workspace), "
-			      "with by=tag the tag's name in tag, with the others then (model, provider, or user unless by is user), time_zone (such as "
-			      "Europe/Berlin), and format (csv or jsonl)."),
+			      "with by=tag the tag's name in tag, then (model, requested_model, provider, credential, or user "
+			      "unless by is user), time_zone (such as Europe/Berlin), and format (csv or jsonl)."),
 			wrong);
 		return;
 	}

@@ -323,6 +323,8 @@ static int run(
 				   : receipt->requested_model;
 	if (!recall_request(call, &request))
 		return -ENOMEM;
+	if (!call->choice.place)
+		call->choice.place = choice_place_of(call, receipt);
 	lines_shift(&rerun->lines);
 	run_steps(replay, call, receipt, result);
 	lines_shift_back(&rerun->lines);

@@ -63,10 +63,12 @@ uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens)
 
 static void teach(struct deployment *deployment, const struct speeds_sums *sums)
 {
-	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++)
-		deployment->states[0].ewma[kind][0] = (struct peak_ewma){
-			.value_ns = (uint64_t)llround(sums->first_ns[kind] / fmax(sums->counts[kind], 1)),
-			.sampled_ns = UINT64_MAX}; /* it never ages */
+	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {
+		uint64_t mean_ns = (uint64_t)llround(sums->first_ns[kind] / fmax(sums->counts[kind], 1));
+
+		deployment->states[0].ewma[kind][0] = (struct latency_ewma){
+			.usual_ns = mean_ns, .peak_ns = mean_ns, .sampled_ns = UINT64_MAX}; /* it never ages */
+	}
 }
 
 void speeds_teach(const struct speeds *speeds, const struct deployment_view *view)

@@ -107,6 +107,9 @@ static const char *const values[DIMENSION_NONE + 1] = {
 	[DIMENSION_ADDRESS] = "client_address",
 	[DIMENSION_PERSONAL_KEY] = "personal_key_id",
 	[DIMENSION_MISS] = "prompt_cache_miss",
+	[DIMENSION_CREDENTIAL] =
+		"if(execution_credential = '', '', concat(execution_provider, '/', execution_credential))",
+	[DIMENSION_REQUESTED_MODEL] = "routing_requested_model",
 	[DIMENSION_DAY] = "toString(toDate(timestamp, $))",
 	[DIMENSION_HOUR] = "formatDateTime(timestamp, '%FT%H', $)",
 	[DIMENSION_MINUTE] = "formatDateTime(timestamp, '%FT%R', $)",
@@ -149,6 +152,9 @@ static void add_equals(struct sql *sql, enum dimension dimension, struct slice w
 		sql_add(sql, wanted.size ? "has(" TAGS_OF("tags") ", $)" : "empty(tags)", wanted);
 	} else if (dimension == DIMENSION_GUARDRAIL) {
 		sql_add(sql, "(guardrail = $ OR has(splitByChar(',', guardrail), $))", wanted);
+	} else if (dimension == DIMENSION_CREDENTIAL) {
+		text_append(&sql->text, "has([execution_credential, ", values[dimension], "], ");
+		sql_add(sql, "$)", wanted);
 	} else {
 		text_string(&sql->text, values[dimension]);
 		sql_add(sql, " = $", wanted);

@@ -5,6 +5,9 @@
 #include "core/trie.h"
 #include "route/settings/rule_conditions.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 /* A value below 0 is none: no comparison lets it through. */
 static bool compares(const struct comparison_settings *c, int64_t value)
 {
@@ -24,9 +27,29 @@ static bool in_span(const struct day_span *span, uint64_t wall_ns)
 	return minute >= span->from_minute || minute < span->to_minute;
 }
 
-static bool matches(const struct rule_settings *rule, const struct rule_facts *facts)
+uint32_t rules_place(struct slice model, struct slice caller)
+{
+	return (uint32_t)(XXH64(caller.data, caller.size, XXH64(model.data, model.size, 0)) % RULE_PLACES) + 1;
+}
+
+/* Shares grow from both ends in turn, so that raising one of two leaves the other's callers where they are. */
+static bool takes_place(const struct rule_settings *rule, uint32_t place, struct rule_shares *shares)
+{
+	unsigned end = shares->count++ % 2;
+	uint32_t from_end = end ? RULE_PLACES + 1 - place : place, before = shares->taken[end];
+
+	shares->taken[end] += (uint32_t)rule->percent_centi;
+	return from_end > before && from_end <= shares->taken[end];
+}
+
+/* A rule takes its share even if a later condition fails. Those may differ from turn to turn, and would move others. */
+static bool matches(const struct rule_settings *rule, const struct rule_facts *facts, struct rule_shares *shares)
 {
 	if (rule->model && !slice_equal(slice_of_string(rule->model), facts->model))
+		return false;
+	if (rule->team && !(facts->key->team && strcmp(rule->team, facts->key->team) == 0))
+		return false;
+	if (rule->has_percent && !takes_place(rule, facts->place, shares))
 		return false;
 	if ((rule->has_schema >= 0 && rule->has_schema != facts->has_schema) ||
 		(rule->has_tools >= 0 && rule->has_tools != facts->has_tools) ||
@@ -62,13 +85,14 @@ static bool has_tags(const struct rule_settings *rule, const struct key_settings
 }
 
 const struct rule_settings *rules_match(
-	const struct rule_settings *rules, unsigned count, const struct rule_facts *facts)
+	const struct rule_settings *rules, unsigned count, const struct rule_facts *facts, struct rule_shares *shares)
 {
 	const struct rule_settings *found = NULL;
 	struct trie tags = {0};
 
 	for (unsigned i = 0; i < count && !found; i++)
-		if (matches(&rules[i], facts) && (!rules[i].tag_count || has_tags(&rules[i], facts->key, &tags)))
+		if (matches(&rules[i], facts, shares) &&
+			(!rules[i].tag_count || has_tags(&rules[i], facts->key, &tags)))
 			found = &rules[i];
 	trie_fini(&tags);
 	return found;
@@ -78,6 +102,14 @@ bool rules_need_score(const struct rule_settings *rules, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
 		if (rules[i].bucket >= 0)
+			return true;
+	return false;
+}
+
+bool rules_need_place(const struct rule_settings *rules, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (rules[i].has_percent)
 			return true;
 	return false;
 }

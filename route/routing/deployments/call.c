@@ -49,7 +49,7 @@ static void show(struct deployment *d, const struct shard *shard)
 	struct deployment_state *s = state_of(d, shard);
 
 	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++)
-		metric_set(&s->shown_ewma_ns[kind], balance_latest(s->ewma[kind])->value_ns);
+		metric_set(&s->shown_ewma_ns[kind], balance_latest(s->ewma[kind])->peak_ns);
 	metric_set(&s->shown_cooling_until_ns, s->cooling.until_ns);
 	metric_set(&s->shown_forbidden_until_ns, s->forbidden_until_ns);
 	show_credential(credential_of(d, shard));

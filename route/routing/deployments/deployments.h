@@ -84,7 +84,7 @@ struct deployment_credential {
 
 struct deployment_state {
 	struct cooling cooling;
-	struct peak_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
+	struct latency_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns, forbidden_probe_ns; /* its credential may not use this model; see probe_ns */
 	uint32_t forbidden;

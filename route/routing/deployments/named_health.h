@@ -9,7 +9,7 @@ struct deployments;
 
 struct named_health {
 	struct health health;
-	struct peak_ewma *latencies; /* by the shard's index */
+	struct latency_ewma *latencies; /* by the shard's index */
 	char name[];
 };
 

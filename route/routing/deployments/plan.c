@@ -253,22 +253,25 @@ static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
 	const struct deployment *d = deployment_of(r, candidate->option);
-	const struct peak_ewma *ewma = balance_ewma(
+	const struct latency_ewma *ewma = balance_ewma(
 		d->states[r->shard].ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
 	const struct balance_option now =
 		health_balance_option(&d->health.states[r->shard], candidate->option->weight, ewma, r->now_ns);
 	struct input_load load = {.deployment = plan_fact_name(candidate->option),
-		.latency_ns = ewma->value_ns,
-		.age_ns = ewma->value_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
+		.latency_ns = ewma->usual_ns,
+		.age_ns = ewma->usual_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
 		.in_flight = now.in_flight,
-		.cold_percent = 100 - now.warm_percent};
+		.cold_percent = 100 - now.warm_percent,
+		.jitter_percent = ewma->jitter_percent};
 
 	if (r->facts->replayed)
 		INPUTS_FIND(r->facts, INPUT_LOAD, &load);
 	else
 		INPUTS_NOTE(r->facts, INPUT_LOAD, &load);
 	return (struct balance_option){.weight = now.weight,
-		.ewma = {load.latency_ns, r->now_ns - load.age_ns},
+		.ewma = {.usual_ns = load.latency_ns,
+			.sampled_ns = r->now_ns - load.age_ns,
+			.jitter_percent = (uint32_t)load.jitter_percent},
 		.in_flight = (uint32_t)load.in_flight,
 		.warm_percent = 100 - (uint32_t)MIN(load.cold_percent, 100)};
 }

@@ -179,20 +179,20 @@ static enum breaker_change judge(struct health *health, const struct health_end 
 	switch (end->outcome) {
 	case HEALTH_SERVED:
 		metric_set(&state->success_ns, now_ns);
-		peak_ewma_add(end->latency, end->took_ns, now_ns);
+		latency_ewma_add(end->latency, end->took_ns, now_ns);
 		return breaker_success(&state->breaker, &rules, end->probe, now_ns);
 	case HEALTH_ANSWERED:
 		return breaker_success(&state->breaker, &rules, end->probe, now_ns);
 	case HEALTH_FAULT:
-		peak_ewma_add_failure(end->latency, end->took_ns, now_ns);
+		latency_ewma_add_failure(end->latency, end->took_ns, now_ns);
 		metric_add(&state->failures, 1);
 		/* Other nodes never open a breaker here. They make one fault enough. */
 		if (atomic_load(&health->open_at_peers) && !succeeded_lately(health, own))
 			rules.consecutive_failures = 1;
 		return breaker_failure(&state->breaker, &rules, end->probe, &own->shard->rand, now_ns);
 	case HEALTH_OUTRUN:
-		if (end->took_ns > end->latency->value_ns)
-			peak_ewma_add(end->latency, end->took_ns, now_ns);
+		if (end->took_ns > end->latency->usual_ns)
+			latency_ewma_add(end->latency, end->took_ns, now_ns);
 		break;
 	case HEALTH_ABANDONED:
 		break;

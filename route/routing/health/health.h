@@ -76,7 +76,7 @@ void health_fini(struct health *health);
 
 /* The input of balance_choose(). The caller keeps the latencies, since only it knows which calls are comparable. */
 static inline struct balance_option health_balance_option(
-	const struct health_state *state, uint64_t weight, const struct peak_ewma *latency, uint64_t now_ns)
+	const struct health_state *state, uint64_t weight, const struct latency_ewma *latency, uint64_t now_ns)
 {
 	return (struct balance_option){weight, *latency, (uint32_t)metric_get(&state->in_flight),
 		balance_warm_percent(state->breaker.closed_ns, now_ns)};
@@ -101,7 +101,7 @@ struct health_end {
 	enum health_outcome outcome;
 	bool probe; /* what health_begin() returned */
 	uint64_t took_ns;
-	struct peak_ewma *latency; /* receives the sample */
+	struct latency_ewma *latency; /* receives the sample */
 	const struct breaker_rules *rules;
 };
 

@@ -52,6 +52,7 @@ enum { REQUEST_UNBOUNDED = 1, REQUEST_REFERS = 2, REQUEST_SHADOW = 4 };
 struct input_request {
 	uint64_t bytes, output_tokens, flags, more_answers, more_prompts, output_cap_tokens;
 	uint64_t shadow_api; /* its receipt names the original's */
+	uint64_t place;      /* among the callers of a rule with `percent` */
 };
 
 enum { SHAPE_TOOLS = 1, SHAPE_IMAGES = 2, SHAPE_SCHEMA = 4, SHAPE_PREFIX = 8, SHAPE_EFFORT = 16, SHAPE_INVALID = 32 };
@@ -111,7 +112,7 @@ struct input_health { /* not noted for a healthy deployment */
 };
 
 struct input_load {
-	uint64_t deployment, latency_ns, age_ns, in_flight, cold_percent;
+	uint64_t deployment, latency_ns, age_ns, in_flight, cold_percent, jitter_percent;
 };
 
 struct input_latency {

@@ -9,14 +9,6 @@
 #include "route/serve/attempt/attempt.h"
 #include "route/providers/dialects/errors.h"
 
-static inline struct slice attempt_upstream_model(const struct attempt *attempt)
-{
-	const struct deployment_settings *deployment = attempt->candidate->deployment;
-	bool is_plain = attempt->candidate->second_way == SECOND_WAY_TAKEN && deployment->bedrock.plain_model;
-
-	return slice_of_string(is_plain ? deployment->bedrock.plain_model : deployment->upstream_model);
-}
-
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
 
 /* usage.c */

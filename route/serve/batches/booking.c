@@ -8,7 +8,9 @@
  */
 #include "route/serve/batches/job.h"
 
+#include "route/routing/deployments/model_index.h"
 #include "route/serve/batches/splitter.h"
+#include "route/settings/models.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -90,6 +92,23 @@ static struct slice optional(struct slice text)
 	return text.size ? text : SLICE_NONE;
 }
 
+/* A job records one name. Where it has several models, a line went to its model's deployment at the batch's credential.
+ */
+static struct slice upstream_model_of(const struct poll *poll, struct slice id)
+{
+	const struct deployment_option *option = poll->transfer.option;
+	const struct model_settings *model = model_index_find(poll->call.request->snapshot->model_index, id);
+	const struct job_record *record = &poll->job->record;
+
+	if (record->upstream_model.size && record->model_count == 1)
+		return record->upstream_model;
+	for (unsigned i = 0; option && model && i < model->deployment_count; i++)
+		if (model->deployments[i].provider == option->deployment->provider &&
+			(!option->credential || credential_serves(option->credential, model, &model->deployments[i])))
+			return slice_of_string(model->deployments[i].upstream_model);
+	return SLICE_NONE;
+}
+
 static void fill_receipt(struct poll *poll, uint64_t hash, unsigned model, struct receipt *receipt)
 {
 	const struct job_record *record = &poll->job->record;
@@ -111,6 +130,7 @@ static void fill_receipt(struct poll *poll, uint64_t hash, unsigned model, struc
 	receipt->api = API_BATCH;
 	receipt->strategy = receipt->bucket = SLICE("direct");
 	receipt->requested_model = receipt->model = record->models[model].id;
+	receipt->upstream_model = upstream_model_of(poll, receipt->model);
 	if (option) {
 		receipt->provider = slice_of_string(option->provider->name);
 		receipt->credential =

@@ -130,6 +130,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 
 	receipt->provider = slice_of_string(candidate->provider->name);
 	receipt->model = slice_of_string(candidate->model->id);
+	receipt->upstream_model = attempt_upstream_model(attempt);
 	receipt->credential = credential_name(candidate);
 	receipt->provider_request_id = attempt->from_head.request_id;
 	receipt->start = receipt_start(call->request->received_ns, attempt->started_ns);

@@ -193,6 +193,7 @@ static void fill_model(struct call *call, const struct model_settings *model, co
 	if (candidate->credential && candidate->credential->name && candidate->credential->name[0])
 		receipt->credential = arena_copy(arena, slice_of_string(candidate->credential->name));
 	receipt->model = receipt->requested_model;
+	receipt->upstream_model = arena_copy(arena, slice_of_string(candidate->deployment->upstream_model));
 	receipt->winner = call->outcome == OUTCOME_SERVED ? receipt->model : SLICE_NONE;
 	receipt->service_tier = receipt->items.count ? SLICE("standard") : SLICE_NONE;
 	receipt->hosted = model->hosted;

@@ -263,6 +263,8 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 	const struct client_filter filters[] = {
 		{"key", key ? r->key : NULL},
 		{"model", argument(r->arguments, "model")},
+		{"requested_model", argument(r->arguments, "requested-model")},
+		{"credential", argument(r->arguments, "credential")},
 		{"user", user ? r->user : NULL},
 		{"team", argument(r->arguments, "team")},
 		{"tag", argument(r->arguments, "tag")},
@@ -329,6 +331,8 @@ static const struct command_option options[] = {
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
+	{"requested-model", "NAME", .help = "that asked for this model"},
+	{"credential", "NAME", .help = "of one credential, as NAME or PROVIDER/NAME"},
 	{"user", "PERSON", .help = "of one end user, by their id or name"},
 	{"team", "ID", .help = "of one team"},
 	{"tag", "NAME=VALUE", .help = "with this tag"},

@@ -15,23 +15,27 @@ struct spend {
 	struct client client;
 	struct key_names names;
 	struct table table;
-	const char *by, *since, *until, *node, *team, *key, *user;
+	const char *by, *since, *until, *node, *team, *key, *user, *credential, *requested_model;
 	char key_id[KEY_NAMES_ID_BYTES], user_id[PERSON_NAMES_ID_BYTES];
 	bool savings;  /* the table has the savings in place of the spend */
 	bool cuts_day; /* the range begins or ends within a day, and receipts can tell its spend */
+	bool needs_receipts; /* the running totals lack the group or a filter, so any range is read like such a one */
 };
 
 /* Fetches the sums of a range that cuts a day. If that is impossible, it leaves them to /admin/spend. */
 static bool get_span(struct spend *s, const char *by)
 {
 	const struct client_filter filters[] = {{"by", by}, {"from", s->since}, {"to", s->until}, {"node", s->node},
-		{"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
+		{"team", s->team}, {"key", s->key}, {"user", s->user}, {"credential", s->credential},
+		{"requested_model", s->requested_model}, {0}};
 	const char *obstacle;
 
 	if (!s->cuts_day)
 		return true;
 	if (!spend_span_get(&s->client, filters, &obstacle))
 		return false;
+	if (obstacle && s->needs_receipts)
+		return client_fail(&s->client, "%s, and this sum needs them all: give a shorter range", obstacle);
 	s->cuts_day = !obstacle;
 	if (obstacle)
 		terminal_format_line(
@@ -156,7 +160,8 @@ static bool show(struct spend *s)
 	} else if (!spend_list_read(client, filters, add_named_row, s)) {
 		return false;
 	}
-	if (words_contain("team user project endpoint run", s->by) && !add_ungrouped(s, filters + 1))
+	if (words_contain("team user project endpoint run credential requested_model", s->by) &&
+		!add_ungrouped(s, filters + 1))
 		return false;
 	add_row(s, SLICE("total"), client_find(client, 0, "total"));
 	return table_print(&s->table, stdout);
@@ -167,6 +172,9 @@ static bool export_rows(struct spend *s, const char *format, bool daily)
 	const struct client_filter filters[] = {{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until},
 		{"node", s->node}, {"team", s->team}, {"key", s->key}, {"user", s->user}, {0}};
 
+	if (daily && s->needs_receipts)
+		return client_fail(&s->client, "--daily has no credentials or requested models: "
+					       "use --by day with --credential or --requested-model");
 	s->cuts_day &= !daily;
 	if (!get_span(s, s->by))
 		return false;
@@ -191,6 +199,8 @@ static int show_spend(const struct arguments *arguments)
 	const char *by = argument(arguments, "by"), *format = argument(arguments, "format");
 	struct spend s = {.by = by ? by : "workspace",
 		.node = argument(arguments, "node"),
+		.credential = argument(arguments, "credential"),
+		.requested_model = argument(arguments, "requested-model"),
 		.savings = argument(arguments, "savings") != NULL,
 		.names.arguments = arguments};
 	const struct table_column columns[] = {
@@ -220,7 +230,8 @@ static int show_spend(const struct arguments *arguments)
 		return CLI_USAGE;
 	if (!client_open(&s.client, arguments))
 		return CLI_USAGE;
-	s.cuts_day = spend_span_cuts_day(s.since) || spend_span_cuts_day(s.until);
+	s.needs_receipts = s.credential || s.requested_model || words_contain("credential requested_model", s.by);
+	s.cuts_day = s.needs_receipts || spend_span_cuts_day(s.since) || spend_span_cuts_day(s.until);
 	if (!format && argument(arguments, "daily"))
 		format = s.client.json ? "jsonl" : "csv";
 	table_init(&s.table, s.savings ? savings_columns : columns, terminal_of(stdout));
@@ -234,12 +245,15 @@ static int show_spend(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"by", "WHAT", "what to group by (default: workspace)",
-		.choices = "workspace team key project endpoint model provider tag user run error_code day"},
+		.choices =
+			"workspace team key project endpoint model requested_model provider credential tag user run error_code day"},
 	{"since", "TIME", .help = "since that day (UTC) or time: 2026-01-31, or 24h, 7d ago"},
 	{"until", "TIME", .help = "up to that time, or the end of that day"},
 	{"team", "ID", .help = "of one team"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"user", "PERSON", .help = "of one end user, by their id or name"},
+	{"credential", "NAME", .help = "of one credential, as NAME or PROVIDER/NAME"},
+	{"requested-model", "NAME", .help = "of the calls that asked for this model"},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{"savings", .help = "show what the gateway saved, with its parts"},
 	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
@@ -252,7 +266,7 @@ const struct command command_spend = {
 	.summary = "print what was spent and saved, by key, model and more",
 	.description =
 		"Prints what was spent, the most expensive first, the sum, and what was saved.\n"
-		"With --team, --key or --user the sums come from receipts, so those of all the days must still be stored.",
+		"A filter other than --node takes the sums from receipts, so those of all the days must still be stored.",
 	.examples = "tollgate spend --by model --since 7d",
 	.options = options,
 	.asks_gateway = true,

@@ -38,8 +38,8 @@ static bool print_statement(struct client *client, const struct arguments *argum
 
 static const struct command_option options[] = {
 	{"by", "WHAT", "what to group by (default: team)", .choices = "team user key workspace", .excludes = "tag"},
-	{"then", "WHAT", "split each row, from the month's receipts", .choices = "model provider user",
-		.excludes = "tag"},
+	{"then", "WHAT", "split each row, from the month's receipts",
+		.choices = "model requested_model provider credential user"},
 	{"tag", "NAME", .help = "group by the values of this tag"},
 	{"time-zone", "ZONE", .help = "of the month, such as Europe/Berlin (default: UTC)"},
 	{0},

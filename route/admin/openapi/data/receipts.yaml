@@ -283,7 +283,7 @@ Money:
         month: string -- Such as 2026-01.
         time_zone?: string -- Of the month, such as Europe/Berlin. By default it is UTC.
         by?: =team | =user | =tag | =key | =workspace
-        then?: =model | =provider | =user -- Splits each row, from the month's receipts. It does not go with by=tag.
+        then?: =model | =requested_model | =provider | =credential | =user -- Splits each row, from the month's receipts.
         tag?: string -- The tag's name, with by=tag.
         format?: =csv | =jsonl
         $with: OfNode

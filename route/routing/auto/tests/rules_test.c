@@ -43,7 +43,7 @@ static struct rule_facts facts_at(unsigned hour, unsigned minute)
 
 static bool hits(const struct rule_settings *rule, const struct rule_facts *facts)
 {
-	return rules_match(rule, 1, facts) == rule;
+	return rules_match(rule, 1, facts, &(struct rule_shares){0}) == rule;
 }
 
 static void conditions(void **state)
@@ -202,9 +202,9 @@ static void the_first_that_matches(void **state)
 
 	(void)state;
 	rules[0].model = other_model;
-	assert_ptr_equal(rules_match(rules, 3, &facts), &rules[1]);
-	assert_null(rules_match(rules, 1, &facts));
-	assert_null(rules_match(NULL, 0, &facts));
+	assert_ptr_equal(rules_match(rules, 3, &facts, &(struct rule_shares){0}), &rules[1]);
+	assert_null(rules_match(rules, 1, &facts, &(struct rule_shares){0}));
+	assert_null(rules_match(NULL, 0, &facts, &(struct rule_shares){0}));
 	assert_false(rules_need_score(rules, 3));
 	rules[2].bucket = BUCKET_COMPLEX;
 	assert_true(rules_need_score(rules, 3));
@@ -303,6 +303,68 @@ static void what_is_never_reached(void **state)
 	assert_int_equal(rules_unreachable(rules, 3, 2, &by), 3);
 }
 
+static struct rule_settings share_of(int32_t percent_centi)
+{
+	struct rule_settings rule = any_request();
+
+	rule.has_percent = true;
+	rule.percent_centi = percent_centi;
+	return rule;
+}
+
+/* The number of the rule from 1, or 0. */
+static unsigned side_at(const struct rule_settings *rules, unsigned count, uint32_t place)
+{
+	struct rule_facts facts = facts_at(12, 0);
+	const struct rule_settings *rule;
+
+	facts.place = place;
+	rule = rules_match(rules, count, &facts, &(struct rule_shares){0});
+	return rule ? (unsigned)(rule - rules) + 1 : 0;
+}
+
+static void shares_do_not_overlap_and_only_grow(void **state)
+{
+	const struct rule_settings rules[] = {share_of(1000), share_of(2050), share_of(500)};
+	unsigned counts[4] = {0};
+
+	(void)state;
+	for (uint32_t place = 1; place <= RULE_PLACES; place++) {
+		unsigned side = side_at(rules, 3, place);
+
+		counts[side]++;
+		for (unsigned raised = 0; raised < 3; raised++) {
+			struct rule_settings more[] = {rules[0], rules[1], rules[2]};
+
+			more[raised].percent_centi += 3000;
+			assert_true(!side || side_at(more, 3, place));
+			assert_true(!side || side == 3 || side_at(more, 3, place) == side);
+			more[raised] = rules[raised];
+			more[raised].has_tools = !facts_at(12, 0).has_tools;
+			assert_int_equal(side_at(more, 3, place), side == raised + 1 ? 0 : side);
+		}
+	}
+	assert_memory_equal(counts, ((unsigned[]){6450, 1000, 2050, 500}), sizeof(counts));
+	assert_int_equal(rules_place(SLICE("claude-sonnet-5-5"), SLICE("ada")), 6000); /* in every release */
+}
+
+static void shares_of_one_model_and_team_add_up(void **state)
+{
+	struct rule_settings rules[] = {share_of(6000), share_of(4000), share_of(1)};
+	unsigned by;
+
+	(void)state;
+	assert_int_equal(rules_oversubscribed(rules, 2), 2);
+	assert_int_equal(rules_oversubscribed(rules, 3), 2);
+	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 3);
+	rules[0].team = tag_value;
+	rules[1].model = model;
+	assert_int_equal(rules_oversubscribed(rules, 3), 2);
+	rules[1].team = other_value;
+	assert_int_equal(rules_oversubscribed(rules, 3), 3);
+	assert_int_equal(side_at(rules, 3, 1), 3); /* the key has no team */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -313,6 +375,8 @@ int main(void)
 		cmocka_unit_test(the_first_that_matches),
 		cmocka_unit_test(covered_by_one_condition),
 		cmocka_unit_test(what_is_never_reached),
+		cmocka_unit_test(shares_do_not_overlap_and_only_grow),
+		cmocka_unit_test(shares_of_one_model_and_team_add_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

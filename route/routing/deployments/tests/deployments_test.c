@@ -146,7 +146,7 @@ static void outcomes(void **state)
 		assert_int_equal(metric_get(&w->x->health.states->attempts), 1);
 		assert_int_equal(metric_get(&w->x->health.states->failures), table[i].failures);
 		assert_int_equal(metric_get(&w->x->health.states->in_flight), 0);
-		assert_int_equal(s->ewma[BALANCE_UNARY][0].value_ns, table[i].ewma_ns);
+		assert_int_equal(s->ewma[BALANCE_UNARY][0].peak_ns, table[i].ewma_ns);
 		assert_int_equal(
 			w->x->states[0].cooling.until_ns, table[i].cooling_ns ? 1000 * S + table[i].cooling_ns : 0);
 		assert_int_equal(

@@ -1,4 +1,5 @@
-/* The peak EWMA, shares by weight, and a simulation of three providers that change their speed. */
+/* Averages of latency, shares by weight, and simulations of providers under load and of some that change their speed.
+ */
 #include "route/routing/health/balance.h"
 
 #include <setjmp.h>
@@ -13,38 +14,38 @@
 
 static void samples(void **state)
 {
-	struct peak_ewma e = {0};
+	struct latency_ewma e = {0};
 
 	(void)state;
-	peak_ewma_add(&e, 100 * MS, 100 * S);
-	assert_int_equal(e.value_ns, 100 * MS);
-	peak_ewma_add(&e, 400 * MS, 100 * S); /* up at once */
-	assert_int_equal(e.value_ns, 400 * MS);
-	peak_ewma_add(&e, 100 * MS, 100 * S + BALANCE_HALF_LIFE_NS); /* down by and by */
-	assert_int_equal(e.value_ns, 250 * MS);
-	peak_ewma_add(&e, 100 * MS, 100 * S + BALANCE_HALF_LIFE_NS);
-	assert_int_equal(e.value_ns, 250 * MS);
-	peak_ewma_add_failure(&e, MS, 110 * S);
-	assert_int_equal(e.value_ns, 500 * MS);
-	peak_ewma_add_failure(&e, 3 * S, 110 * S);
-	assert_int_equal(e.value_ns, 3 * S);
-	peak_ewma_add(&e, UINT64_MAX, 110 * S); /* no time is beyond an hour, */
-	assert_int_equal(e.value_ns, 3600 * S);
-	peak_ewma_add_failure(&e, UINT64_MAX, 110 * S);
-	assert_int_equal(e.value_ns, 3600 * S);
-	peak_ewma_add(&e, 0, UINT64_MAX); /* and after ages it is forgotten */
-	assert_int_equal(e.value_ns, 1);
+	latency_ewma_add(&e, 100 * MS, 100 * S);
+	assert_int_equal(e.peak_ns, 100 * MS);
+	latency_ewma_add(&e, 400 * MS, 100 * S); /* up at once */
+	assert_int_equal(e.peak_ns, 400 * MS);
+	latency_ewma_add(&e, 100 * MS, 100 * S + BALANCE_HALF_LIFE_NS); /* down by and by */
+	assert_int_equal(e.peak_ns, 250 * MS);
+	latency_ewma_add(&e, 100 * MS, 100 * S + BALANCE_HALF_LIFE_NS);
+	assert_int_equal(e.peak_ns, 250 * MS);
+	latency_ewma_add_failure(&e, MS, 110 * S);
+	assert_int_equal(e.peak_ns, 500 * MS);
+	latency_ewma_add_failure(&e, 3 * S, 110 * S);
+	assert_int_equal(e.peak_ns, 3 * S);
+	latency_ewma_add(&e, UINT64_MAX, 110 * S); /* no time is beyond an hour, */
+	assert_int_equal(e.peak_ns, 3600 * S);
+	latency_ewma_add_failure(&e, UINT64_MAX, 110 * S);
+	assert_int_equal(e.peak_ns, 3600 * S);
+	latency_ewma_add(&e, 0, UINT64_MAX); /* and after ages it is forgotten */
+	assert_int_equal(e.peak_ns, 1);
 }
 
 static void classes_of_prompts(void **state)
 {
-	struct peak_ewma classes[BALANCE_CLASSES] = {{0}};
+	struct latency_ewma classes[BALANCE_CLASSES] = {{0}};
 
 	(void)state;
 	assert_ptr_equal(balance_ewma(classes, 2), &classes[2]); /* nothing is known */
-	classes[3] = (struct peak_ewma){900 * MS, 5 * S};
+	classes[3] = (struct latency_ewma){.usual_ns = 900 * MS, .sampled_ns = 5 * S};
 	assert_ptr_equal(balance_ewma(classes, 0), &classes[3]);
-	classes[0] = (struct peak_ewma){100 * MS, 4 * S};
+	classes[0] = (struct latency_ewma){.usual_ns = 100 * MS, .sampled_ns = 4 * S};
 	assert_ptr_equal(balance_ewma(classes, 2), &classes[0]);
 	assert_ptr_equal(balance_ewma(classes, 3), &classes[3]);
 	assert_ptr_equal(balance_latest(classes), &classes[3]);
@@ -77,35 +78,50 @@ static void shares(void **state)
 		{2, {{.weight = 0, .warm_percent = 100}, {.weight = 0, .warm_percent = 100}}, {100, 0}},
 		/* Alike within a fifth: by weight. Slower than that, or busier: left alone. */
 		{2,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
-				{.weight = 1, .warm_percent = 100, .ewma = {110 * MS, 1000 * S}}},
+			{{.weight = 1, .warm_percent = 100, .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 110 * MS, .sampled_ns = 1000 * S}}},
 			{50, 50}},
 		{2,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
-				{.weight = 1, .warm_percent = 100, .ewma = {200 * MS, 1000 * S}}},
+			{{.weight = 1, .warm_percent = 100, .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 200 * MS, .sampled_ns = 1000 * S}}},
 			{100, 0}},
 		{2, {{.weight = 1, .warm_percent = 100, .in_flight = 4}, {.weight = 1, .warm_percent = 100}}, {0, 100}},
 		{2,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}, .in_flight = 8},
-				{.weight = 1, .warm_percent = 100, .ewma = {200 * MS, 1000 * S}}},
+			{{.weight = 1,
+				 .warm_percent = 100,
+				 .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S},
+				 .in_flight = 8},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 200 * MS, .sampled_ns = 1000 * S}}},
 			{0, 100}},
 		/* Not seen for minutes: its old slowness is forgotten. */
 		{2,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
-				{.weight = 1, .warm_percent = 100, .ewma = {200 * MS, 800 * S}}},
+			{{.weight = 1, .warm_percent = 100, .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 200 * MS, .sampled_ns = 800 * S}}},
 			{50, 50}},
 		/* Never seen: as good as the best. */
 		{2,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
+			{{.weight = 1, .warm_percent = 100, .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
 				{.weight = 1, .warm_percent = 100}},
 			{50, 50}},
 		/* Just back: a tenth of its weight. */
 		{2, {{.weight = 1, .warm_percent = 10}, {.weight = 1, .warm_percent = 100}}, {0, 100}},
 		/* The dearest of three never wins; the other two share what they are drawn for. */
 		{3,
-			{{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
-				{.weight = 1, .warm_percent = 100, .ewma = {100 * MS, 1000 * S}},
-				{.weight = 1, .warm_percent = 100, .ewma = {900 * MS, 1000 * S}}},
+			{{.weight = 1, .warm_percent = 100, .ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 100 * MS, .sampled_ns = 1000 * S}},
+				{.weight = 1,
+					.warm_percent = 100,
+					.ewma = {.usual_ns = 900 * MS, .sampled_ns = 1000 * S}}},
 			{50, 50, 0}},
 	};
 	enum { CHOICES = 20000 };
@@ -160,7 +176,7 @@ static void finish_calls(struct world *w, uint64_t now_ns)
 			continue;
 		}
 		w->options[r->provider].in_flight--;
-		peak_ewma_add(&w->options[r->provider].ewma, r->took_ns, r->end_ns);
+		latency_ewma_add(&w->options[r->provider].ewma, r->took_ns, r->end_ns);
 		*r = w->running[--w->running_count];
 	}
 }
@@ -249,6 +265,111 @@ static void providers_that_change(void **state)
 	}
 }
 
+/* Callers that each send their next call as soon as the last has ended, to two providers without a queue. */
+struct crowd {
+	unsigned callers;
+	uint64_t weights[2], first_ms[2];
+	bool is_noisy; /* half of the first tokens take below 0.7 or above 1.4 times the usual, and 1 in 100 ten times
+			*/
+	uint64_t rest_ms; /* of a stream */
+};
+
+static uint64_t draw_first_ns(const struct crowd *crowd, unsigned provider, struct rand *rand)
+{
+	uint64_t ns = crowd->first_ms[provider] * MS;
+
+	for (unsigned i = 0; crowd->is_noisy && i < 3; i++)
+		ns = ns * (55 + rand_below(rand, 101)) / 100;
+	return crowd->is_noisy && rand_below(rand, 100) == 0 ? 10 * ns : ns;
+}
+
+static int second_permille(const struct crowd *crowd)
+{
+	enum { CALLERS_MAX = 60, TURNS = 10000 };
+	struct balance_option options[2] = {
+		{.weight = crowd->weights[0], .warm_percent = 100}, {.weight = crowd->weights[1], .warm_percent = 100}};
+	struct running calls[CALLERS_MAX] = {{0}};
+	struct rand rand;
+	int second = 0;
+
+	rand_seed(&rand, crowd->callers);
+	for (unsigned turn = 0; turn < TURNS; turn++) {
+		struct running *next = calls;
+
+		for (struct running *call = calls; call < calls + crowd->callers; call++)
+			next = call->end_ns < next->end_ns ? call : next;
+		if (next->took_ns) {
+			options[next->provider].in_flight--;
+			latency_ewma_add(&options[next->provider].ewma, next->took_ns, next->end_ns);
+		}
+		next->provider = balance_choose(options, 2, &rand, next->end_ns);
+		next->took_ns = draw_first_ns(crowd, next->provider, &rand);
+		next->end_ns += next->took_ns + crowd->rest_ms * MS;
+		options[next->provider].in_flight++;
+		second += (int)next->provider;
+	}
+	return second * 1000 / TURNS;
+}
+
+static const unsigned crowds[] = {1, 2, 5, 10, 20, 60};
+
+static void weights_hold_under_load(void **state)
+{
+	static const uint64_t weights[][2] = {{9, 1}, {99, 1}, {3, 1}, {1, 1}};
+
+	(void)state;
+	for (unsigned w = 0; w < COUNT(weights); w++)
+		for (unsigned kind = 0; kind < 4; kind++)
+			for (unsigned c = 0; c < COUNT(crowds); c++) {
+				const struct crowd crowd = {crowds[c], {weights[w][0], weights[w][1]}, {400, 400},
+					kind & 1, kind & 2 ? 8000 : 0};
+				int wanted = (int)(1000 * weights[w][1] / (weights[w][0] + weights[w][1]));
+				int got = second_permille(&crowd);
+
+				if (abs(got - wanted) > (wanted > 100 ? 40 : 20))
+					fail_msg("%d of 1000 for %d, with %u callers of kind %u", got, wanted,
+						crowds[c], kind);
+			}
+}
+
+/* One that takes five times as long gets a part of its weight's share, in permille: more as the other gets busy. */
+static void a_slow_one_loses_whatever_its_weight(void **state)
+{
+	(void)state;
+	for (unsigned noisy = 0; noisy < 2; noisy++)
+		for (unsigned c = 0; c < COUNT(crowds); c++) {
+			int of_small = second_permille(&(struct crowd){crowds[c], {9, 1}, {400, 2000}, noisy, 0});
+			int of_even = second_permille(&(struct crowd){crowds[c], {1, 1}, {400, 2000}, noisy, 0});
+			int of_large = second_permille(&(struct crowd){crowds[c], {1, 9}, {400, 2000}, noisy, 0});
+
+			assert_in_range(of_small, 0, 20);
+			assert_in_range(of_even, 0, 70);
+			assert_in_range(of_large, 0, 250);
+		}
+}
+
+static void a_failing_one_is_left_alone_and_comes_back(void **state)
+{
+	struct balance_option options[2] = {{.weight = 9, .warm_percent = 100}, {.weight = 1, .warm_percent = 100}};
+	unsigned first_by_minute[3] = {0};
+	struct rand rand;
+
+	(void)state;
+	rand_seed(&rand, 1);
+	for (unsigned call = 0; call < 3 * 600; call++) {
+		uint64_t now_ns = call * 100 * MS;
+		unsigned chosen = balance_choose(options, 2, &rand, now_ns);
+		bool fails = chosen == 0 && call / 600 == 1 && call % 600 < 300;
+
+		(fails ? latency_ewma_add_failure : latency_ewma_add)(
+			&options[chosen].ewma, fails ? MS : 400 * MS, now_ns);
+		first_by_minute[call / 600] += chosen == 0 && (call / 600 != 1 || fails);
+	}
+	assert_in_range(first_by_minute[0], 510, 570);
+	assert_in_range(first_by_minute[1], 1, 5);
+	assert_in_range(first_by_minute[2], 510, 570);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -257,6 +378,9 @@ int main(void)
 		cmocka_unit_test(slow_start),
 		cmocka_unit_test(shares),
 		cmocka_unit_test(providers_that_change),
+		cmocka_unit_test(a_failing_one_is_left_alone_and_comes_back),
+		cmocka_unit_test(weights_hold_under_load),
+		cmocka_unit_test(a_slow_one_loses_whatever_its_weight),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

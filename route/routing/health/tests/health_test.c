@@ -23,7 +23,7 @@ struct world {
 	_Atomic(struct health_shard *) slots[SHARDS];
 	struct health_group group;
 	struct health upstreams[UPSTREAMS];
-	struct peak_ewma latencies[SHARDS][UPSTREAMS];
+	struct latency_ewma latencies[SHARDS][UPSTREAMS];
 	struct retry_budget budgets[SHARDS];
 	bool down[UPSTREAMS];
 	const char *published;

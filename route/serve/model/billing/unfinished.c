@@ -183,6 +183,7 @@ static void keep_interim(struct model_call *call, struct attempt *attempt)
 	receipt.requested_model = call->model_name;
 	receipt.provider = slice_of_string(candidate->provider->name);
 	receipt.model = slice_of_string(candidate->model->id);
+	receipt.upstream_model = attempt_upstream_model(attempt);
 	receipt.credential = candidate->credential ? slice_of_nonempty(candidate->credential->name) : SLICE_NONE;
 	receipt.provider_request_id = attempt->from_head.request_id;
 	receipt.hosted = candidate->model->hosted;

@@ -110,7 +110,8 @@ void recall_note_request(struct model_call *call)
 		.more_answers = counts->answers - 1,
 		.more_prompts = counts->prompts - 1,
 		.output_cap_tokens = call->budget.output_cap_tokens,
-		.shadow_api = call->shadow ? payload->api : 0};
+		.shadow_api = call->shadow ? payload->api : 0,
+		.place = call->choice.place};
 
 	INPUTS_NOTE(&call->inputs, INPUT_REQUEST, &input);
 	if (payload_is_media(payload))
@@ -129,6 +130,7 @@ bool recall_request(struct model_call *call, const struct input_request *request
 		.output_tokens = (uint32_t)request->output_tokens,
 		.output_bounded = request->output_tokens && !(request->flags & REQUEST_UNBOUNDED)};
 	call->budget.output_cap_tokens = request->output_cap_tokens;
+	call->choice.place = (uint32_t)request->place;
 	call->body.survey.reference = request->flags & REQUEST_REFERS ? SLICE("messages") : SLICE_NONE;
 	return make_chat(call);
 }

@@ -80,7 +80,7 @@ uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_
 	const struct deployment_state *state = &deployment->states[call->request->worker->shard->index];
 	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
 
-	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;
+	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->peak_ns;
 }
 
 static uint64_t ranked_latency_ns(struct model_call *call, const struct deployment_option *option)

@@ -8,7 +8,9 @@
 #include "core/clock.h"
 #include "route/routing/auto/rank.h"
 #include "route/routing/auto/rules.h"
+#include "route/routing/deployments/sticky.h"
 
+#include <endian.h>
 #include <math.h>
 
 static const struct {
@@ -129,13 +131,15 @@ static const struct rule_settings *match(struct model_call *call, const struct r
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
 	const struct endpoint_settings *endpoint = call->base.endpoint ? call->base.endpoint->settings : NULL;
-	const struct rule_settings *rule = endpoint ? rules_match(endpoint->rules, endpoint->rule_count, inputs) : NULL;
+	struct rule_shares shares = {0};
+	const struct rule_settings *rule =
+		endpoint ? rules_match(endpoint->rules, endpoint->rule_count, inputs, &shares) : NULL;
 
 	if (rule) {
 		call->choice.rule = (unsigned)(rule - endpoint->rules) + 1;
 		return rule;
 	}
-	rule = rules_match(routing->rules, routing->rule_count, inputs);
+	rule = rules_match(routing->rules, routing->rule_count, inputs, &shares);
 	if (rule)
 		call->choice.rule = (unsigned)(rule - routing->rules) + 1;
 	return rule;
@@ -156,6 +160,30 @@ static bool rules_need(const struct model_call *call, bool (*need)(const struct 
 		       need(call->base.endpoint->settings->rules, call->base.endpoint->settings->rule_count));
 }
 
+uint32_t choice_place_of(const struct model_call *call, const struct receipt *receipt)
+{
+	struct slice caller = receipt->user.size ? receipt->user : receipt->run;
+
+	return caller.size ? rules_place(call->model_name, caller) : 0;
+}
+
+/* A receipt has no conversation. If no rule asked for its place at the time, a replay draws one by the request's id. */
+static uint32_t find_place(struct model_call *call)
+{
+	uint32_t place = choice_place_of(call, &call->base.receipt);
+	uint64_t conversation;
+
+	if (place)
+		return place;
+	if (call->inputs.replayed) {
+		call->inputs.assumed = true;
+		return rules_place(call->model_name, slice_of(&call->request->id, sizeof(call->request->id)));
+	}
+	conversation = htole64(
+		sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id));
+	return rules_place(call->model_name, slice_of(&conversation, sizeof(conversation)));
+}
+
 /* A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. */
 static void apply_rules(struct model_call *call)
 {
@@ -166,6 +194,7 @@ static void apply_rules(struct model_call *call)
 		.bucket = call->choice.score.bucket,
 		.wall_ns = call->request->received_wall_ns,
 		.key = call->request->key,
+		.place = call->choice.place,
 		.monthly_spend_percent = rules_need(call, rules_need_spend) ? levels_month_percent(call) : -1,
 		.has_tools = shape & SHAPE_TOOLS,
 		.has_images = shape & SHAPE_IMAGES,
@@ -282,6 +311,8 @@ enum call_step choice_make(struct model_call *call)
 	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always ||
 		(has_rules(call) && rules_need(call, rules_need_score)))
 		choice_score(call);
+	if (has_rules(call) && !choice->place && rules_need(call, rules_need_place))
+		choice->place = find_place(call);
 	if (has_rules(call))
 		apply_rules(call);
 	choice->automatic = slice_equal(choice->model, SLICE("auto"));

@@ -7,6 +7,8 @@
 /* choice.c. The first three functions need the payload in the view. */
 json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
 enum call_step choice_make(struct model_call *call);
+/* The place of the receipt's person or run in the shares of rules; 0: it has neither. */
+uint32_t choice_place_of(const struct model_call *call, const struct receipt *receipt);
 void choice_score(struct model_call *call);
 struct slice choice_priority_name(enum route_priority priority);
 struct slice choice_strategy(const struct model_call *call);

@@ -61,6 +61,7 @@ struct call_choice {
 	bool scored, quality_asked;
 	bool simple_sample; /* sample.h */
 	unsigned rule;      /* the number of the rule that applied; 0: none did */
+	uint32_t place;     /* rules_place(); 0: no rule has asked for it */
 	struct score score;
 	enum route_priority priority;
 	uint32_t quality_milli; /* lower bound */

@@ -142,6 +142,7 @@ export interface Receipt {
     money_wait?: { scope: string; reservation_usd: Nusd; fitting_max_tokens: number | null };
     output_cap: number | null;
     provider_request_id: string | null;
+    upstream_model?: string | null;
     tokens: {
       prompt: number;
       completion: number;

@@ -11,6 +11,9 @@ export const rulesField = (models: string[]): Field => ({
   kind: "rows",
   item: "rule",
   fields: [
+    { path: "when.model", label: "Asks for the model", choices: models, placeholder: "Any" },
+    { path: "when.team", label: "Of the team", placeholder: "Any" },
+    { path: "when.percent", label: "Share of callers (%)", kind: "number", placeholder: "All" },
     { path: "when.input_tokens.gte", label: "From input tokens", kind: "number" },
     { path: "when.input_tokens.lt", label: "Below input tokens", kind: "number" },
     { path: "when.monthly_spend_pct.gte", label: "From % of monthly budget", kind: "number" },

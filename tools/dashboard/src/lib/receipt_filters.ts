@@ -22,8 +22,10 @@ const USUAL_ERROR_CODES = [
 
 /** The filters of `shown` are the `fields`, and the others are `more`. */
 export function useReceiptFilters(shown: string[]) {
+  const models = useIds("/admin/models");
   const filters: Field[] = [
-    { path: "model", label: "Model", choices: useIds("/admin/models") },
+    { path: "model", label: "Model", choices: models },
+    { path: "requested_model", label: "Asked for", choices: models },
     { path: "key", label: "Key" },
     { path: "status", label: "Status", kind: "select", choices: ["2xx", "4xx", "5xx", "402", "422", "429", "499"] },
     { path: "error_code", label: "Error", choices: USUAL_ERROR_CODES },
@@ -39,6 +41,7 @@ export function useReceiptFilters(shown: string[]) {
       ],
     },
     { path: "provider", label: "Provider" },
+    { path: "credential", label: "Credential", placeholder: "provider/name" },
     { path: "workspace", label: "Workspace" },
     { path: "team", label: "Team" },
     { path: "user", label: "User" },

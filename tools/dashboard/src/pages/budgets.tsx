@@ -45,9 +45,8 @@ const STATEMENT_FIELDS: Field[] = [
     path: "then",
     label: "Split by",
     kind: "select",
-    choices: ["model", ["user", "person"], "provider"],
+    choices: ["model", ["requested_model", "requested model"], ["user", "person"], "provider", "credential"],
     placeholder: "Nothing",
-    hint: "Not when grouped by tag",
   },
 ];
 
@@ -78,7 +77,7 @@ function Statement({ budgets }: { budgets: Budget[] }) {
           time_zone: time_zone || null,
           by,
           tag: by === "tag" ? (tag ?? "") : null,
-          then: by === "tag" || values.then === by ? null : (values.then as string | undefined),
+          then: values.then === by ? null : (values.then as string | undefined),
         };
         return download(withQuery("/admin/statement", query), `statement-${month}-by-${by}.csv`);
       }}

@@ -16,8 +16,8 @@ import { type Query, pageUrl, param, withQuery } from "../lib/router";
 import { fromClock, zoneName } from "../lib/zone";
 
 const DIMENSIONS = [
-  ..."model provider key team workspace user agent address personal_key run project endpoint tag".split(" "),
-  ..."api status error_code cache prompt_cache_miss fallback day hour".split(" "),
+  ..."model requested_model provider credential key team workspace user agent address personal_key run".split(" "),
+  ..."project endpoint tag api status error_code cache prompt_cache_miss fallback day hour".split(" "),
 ];
 const GROUPING: Field[] = [
   { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS },

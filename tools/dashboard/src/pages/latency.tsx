@@ -14,7 +14,9 @@ import { PERCENTILES, type Percentiles } from "../lib/samples";
 import { fromClock } from "../lib/zone";
 
 const PATH = "/admin/receipts/latency";
-const DIMENSIONS = "model provider key team workspace user project endpoint api cache".split(" ");
+const DIMENSIONS = "model requested_model provider credential key team workspace user project endpoint api cache".split(
+  " ",
+);
 const GROUPING: Field = { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS };
 const STEPS_MAX = 10_000;
 

@@ -97,6 +97,7 @@ function Summary({ receipt }: { receipt: Receipt }) {
         Route: receipt.api === "http" && receipt.endpoint,
         "Asked for": receipt.routing.requested_model,
         "Served by": isModel ? receipt.routing.winner : execution.provider,
+        "Provider's model": execution.upstream_model,
         Credential: nameOf(execution.credential),
         "Provider's request id": execution.provider_request_id,
         "Paid by the caller": cost.paid_by === "caller" && <Money of={cost.list_usd ?? 0n} />,

@@ -73,6 +73,19 @@ function caller({ key_id, workspace, team, user, user_name }: Receipt, groups: G
 }
 
 const modelOf = ({ execution, routing, endpoint }: Receipt) => execution.model ?? routing.requested_model ?? endpoint;
+
+/** Each name stands as its own filter takes it. A refused call has only the one that it asked for. */
+function models({ execution: { model }, routing: { requested_model: asked }, endpoint }: Receipt) {
+  if (!model && !asked) return endpoint;
+  const served = model && <span class="served">{model}</span>;
+  const detail = asked && asked !== model && (
+    <>
+      asked for <span class="asked">{asked}</span>
+    </>
+  );
+  return detail ? <Named name={served} detail={detail} /> : served;
+}
+
 const cachedShare = ({ execution: { tokens } }: Receipt) => (tokens.prompt ? tokens.cached / tokens.prompt : null);
 
 /** One caller's repeats of one error stand behind the newest, until they are unfolded. One that cost money always shows. */
@@ -102,7 +115,7 @@ function useFolded(receipts: Receipt[]) {
 
 export function Receipts() {
   const groups = useGroups();
-  const filters = useReceiptFilters(["model", "status", "error_code", "cache", "fallback"]);
+  const filters = useReceiptFilters(["model", "requested_model", "status", "error_code", "cache", "fallback"]);
   const query = { ...filters.query, ...useRange() };
   const path = withQuery("/admin/receipts", query);
   const list = useList<Receipt>(withQuery(path, { limit: PAGE_ROWS }), PAGE_ROWS);
@@ -141,7 +154,7 @@ export function Receipts() {
               cell: ({ error }) => error && <Cause of={error} />,
               sortBy: (each) => each.error?.code ?? "",
             },
-            textColumn("Model", modelOf),
+            { ...textColumn("Model", modelOf), cell: models },
             { ...textColumn("Key", (each) => nameOf(each.key_id)), cell: (each) => caller(each, groups) },
             numberColumn("Tokens", (each) => each.execution.tokens.total),
             numberColumn("Cached", cachedShare, percent),

@@ -10,6 +10,7 @@ import { type JsonObject, getPath } from "../lib/json";
 import type { Model } from "../lib/objects";
 import { rulesField, useRoutingFields } from "../lib/policies";
 import { pageUrl } from "../lib/router";
+import { type Rule, SidesOfRules } from "./routing_sides";
 
 const RETRY_FIELDS = grouped("Retries and hedging", [
   { path: "retries.max_attempts", label: "Max attempts", kind: "number" },
@@ -68,7 +69,7 @@ function RulesAndBreaker({ current, models }: { current: object; models: Model[]
 }
 
 export function Routing() {
-  const routing = useGet<object>("/admin/routing");
+  const routing = useGet<{ rules?: Rule[] }>("/admin/routing");
   const { fields, models } = useRoutingFields();
   const all = [...fields, ...RETRY_FIELDS, ...measuringFields(models.map(({ id }) => id))];
   return (
@@ -80,6 +81,7 @@ export function Routing() {
       <Loaded from={routing}>
         {(object) => (
           <>
+            <SidesOfRules rules={object.rules} />
             <Settings path="/admin/routing" fields={all} object={object} />
             <RulesAndBreaker current={object} models={models} />
           </>

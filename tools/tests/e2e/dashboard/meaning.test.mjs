@@ -61,6 +61,7 @@ const tests = {
     await world.answer(() => [400, { error: { message: "No." } }]);
     await say(world, "south/chat", { key: key.secret });
     await world.answer();
+    await say(world, "no-such-model");
     await tab.open("receipts");
     await tab.click("More filters");
     const [team, user] = ["small a[href*='team?']", "small a[href*='person?']"];
@@ -71,18 +72,23 @@ const tests = {
       ["User", user],
       ["Search", user],
     ];
+    const models = [
+      ["Model", ".served"],
+      ["Asked for", ".asked"],
+    ];
     const none = (...titles) => Object.fromEntries(titles.map((title) => [title, []]));
     const fed = await feedCells(
       tab,
       "Receipts",
       {
         ...none("Time (local)", "Status"),
-        ...{ Error: [["Error", "b"]], Model: [["Model"]], Key: caller },
+        ...{ Error: [["Error", "b"]], Model: models, Key: caller },
         ...none("Tokens", "Cached", "First token", "Latency", "Cost"),
       },
       (row) => row["Time (local)"] + row.Key,
     );
-    for (const each of ["Team Web shop", "Search ada", "Search Night job"]) assert.ok(fed.includes(each), each);
+    for (const each of ["Team Web shop", "Search ada", "Search Night job", "Asked for no-such-model"])
+      assert.ok(fed.includes(each), each);
     await enter(tab, "Workspace", "The laboratory");
     assert.deepEqual(await column(tab, "Receipts", "Key"), ["Night job"]);
 

@@ -297,7 +297,7 @@ async function expectSums({ node }) {
       (await ends(`by=${by}&then=user`)).filter((line, at) => !at || line.includes("u-bob")).join(" "),
       expected,
     );
-  for (const query of ["by=tag&tag=a&then=model", "then=key", "by=user&then=user"])
+  for (const query of ["by=tag&tag=a&then=tag", "then=key", "by=user&then=user"])
     assert.equal((await get(node, `statement?${MONTH}&${query}`)).json.error.param, "then");
 }
 

@@ -184,7 +184,16 @@ const agreesWithBudget =
     });
 
 const ZONES = ["", "&time_zone=Europe/Berlin", "&time_zone=Asia/Kathmandu", "&time_zone=America/Los_Angeles"];
-const SPLITS = ["by=team&then=model", "by=key&then=user", "by=user&then=provider", "by=workspace", "by=tag&tag=job"];
+const SPLITS = [
+  "by=team&then=model",
+  "by=key&then=user",
+  "by=user&then=provider",
+  "by=workspace",
+  "by=tag&tag=job",
+].concat(
+  ["model", "user", "credential"].map((then) => `by=tag&tag=site&then=${then}`),
+  "by=team&then=credential",
+);
 
 const outlastsReceipts =
   (nodeCount) =>

@@ -66,6 +66,8 @@ const NEW_FILTERS = {
   address: (receipt) => receipt.client.address,
   personal_key: (receipt) => receipt.personal_key_id ?? null,
   prompt_cache_miss: (receipt) => receipt.prompt_cache.miss,
+  credential: ({ execution: { provider, credential } }) => (credential ? `${provider}/${credential}` : null),
+  requested_model: (receipt) => receipt.routing.requested_model,
 };
 
 // The store has the release's receipts now, and those of the recorded calls that were made again. Resolves with the release's.

@@ -59,6 +59,9 @@ const FILTERS = {
   endpoint: (r) => r.endpoint,
   model: (r) => r.execution.model,
   provider: (r) => r.execution.provider,
+  credential: ({ execution: { provider, credential } }) =>
+    credential && pick([credential, `${provider}/${credential}`]),
+  requested_model: (r) => r.routing.requested_model,
   api: (r) => r.api,
   tag: (r) => pick([...Object.entries(r.tags), []]).join("="),
   error_code: (r) => r.error?.code,
@@ -105,6 +108,8 @@ const GROUPS = [
   "address",
   "personal_key",
   "prompt_cache_miss",
+  "credential",
+  "requested_model",
 ];
 const ZONES = [undefined, "UTC", "Asia/Kolkata", "America/Los_Angeles", "Europe/Berlin", "Pacific/Auckland"];
 // They lie around two ends of months, and a change of Berlin's clocks.
@@ -324,7 +329,10 @@ async function expectSameAnswers(world, { calls, queries, filtersAQuery }) {
       "people?team=shared&search=o'g",
       "statement?month=2026-03&by=user",
       "statement?month=2026-03&by=user&then=model&time_zone=Asia/Kolkata",
-      ...["model", "user", "provider"].map((then) => `statement?month=2026-03&then=${then}`),
+      ...["model", "user", "provider", "credential", "requested_model"].flatMap((then) => [
+        `statement?month=2026-03&then=${then}`,
+        `statement?month=2026-03&by=tag&tag=job&then=${then}`,
+      ]),
       `spend?by=model&team=shared&user=ada&from=${DAYS[1]}`,
     ])
       asks.push([`/admin/${target}`, key]);
