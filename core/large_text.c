@@ -5,11 +5,11 @@
 #include <sys/param.h>
 
 /* A socket needs short texts all the time, and must not close because its workspace's new requests are refused. */
-static enum held_purpose purpose_of(size_t bytes)
+static enum held_purpose purpose_of(const struct holding *holding, size_t bytes)
 {
 	enum { SHORT_BYTES = 256 * 1024 };
 
-	return bytes <= SHORT_BYTES ? HELD_BEGUN : HELD_ARRIVING;
+	return bytes <= SHORT_BYTES || (holding && holding->is_paid) ? HELD_BEGUN : HELD_ARRIVING;
 }
 
 bool large_text_reserve(struct large_pool *pool, struct holding *holding, struct text *text, size_t more_bytes)
@@ -21,7 +21,7 @@ bool large_text_reserve(struct large_pool *pool, struct holding *holding, struct
 		return true;
 	/* The C library serves what is below the least size. */
 	bytes = MAX(MAX(text->size + more_bytes, 2 * text->capacity) + BUFFER_PADDING_BYTES, LARGE_LEAST_BYTES);
-	grown = text_over(large_take_held(pool, &bytes, holding, purpose_of(bytes)), 0);
+	grown = text_over(large_take_held(pool, &bytes, holding, purpose_of(holding, bytes)), 0);
 	if (!grown.data)
 		return false;
 	grown.capacity = bytes - BUFFER_PADDING_BYTES;

@@ -45,6 +45,7 @@ struct http_request {
 	bool proxied;
 	bool patient; /* set by the service: each byte that arrives adds to the body's time */
 	bool trusted; /* set by the service: the body gets all its room early, and so need not move */
+	bool may_wait; /* set by the service: it pauses a metered body that lacks room, which no share then refuses */
 	bool over_tls;
 	bool at_loopback;        /* its listener is bound to a loopback address */
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
@@ -134,6 +135,7 @@ void http_forget_holding(struct http_request *request);
 void http_pause_body(struct http_request *request);
 void http_resume_body(struct http_request *request);
 void http_restart_body_timeout(struct http_request *request); /* for a body that may take longer as a whole */
+void http_refuse_body(struct http_request *request);          /* answers as its holding's refusal says */
 void http_end_patience(struct http_request *request);         /* a body that is still arriving gets 408 soon */
 
 /*

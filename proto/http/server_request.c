@@ -73,6 +73,7 @@ static inline struct http_exchange *take(struct http_server *server, struct conn
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
 	x->request.proxied = x->request.patient = x->request.trusted = x->request.on_hold = false;
+	x->request.may_wait = false;
 	x->request.user = NULL;
 	x->request.holding = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
@@ -200,8 +201,9 @@ static void memory_out(struct http_exchange *x)
 	http_exchange_fail(x, 503, SLICE("memory_out"), SLICE("The server is out of memory; try again later."));
 }
 
-static void refuse_body(struct http_exchange *x)
+void http_refuse_body(struct http_request *request)
 {
+	struct http_exchange *x = exchange_of(request);
 	const struct holding *holding = x->request.holding;
 	LOCAL_TEXT(message, HELD_MESSAGE_BYTES);
 	struct http_problem problem;
@@ -230,6 +232,18 @@ static size_t room_for_body(const struct http_exchange *x, size_t bytes)
 	return MIN(capacity, (size_t)x->request.body_max_bytes);
 }
 
+/* For bytes that are here already, of a body whose service pauses it until its owner has room again. */
+static char *take_beyond_share(struct http_exchange *x, size_t bytes, size_t *capacity)
+{
+	char *body;
+
+	*capacity = MIN(*capacity, 2 * bytes + BUFFER_PADDING_BYTES);
+	body = large_take(large_blocks(x), capacity);
+	if (body)
+		holding_add(x->request.holding, *capacity);
+	return body;
+}
+
 static bool body_reserve(struct http_exchange *x, size_t bytes)
 {
 	size_t capacity;
@@ -241,6 +255,8 @@ static bool body_reserve(struct http_exchange *x, size_t bytes)
 	assert(capacity >= bytes); /* the parser keeps the limit */
 	capacity += BUFFER_PADDING_BYTES;
 	body = large_take_held(large_blocks(x), &capacity, x->request.holding, HELD_ARRIVING);
+	if (!body && x->request.may_wait && x->request.metered)
+		body = take_beyond_share(x, bytes, &capacity);
 	if (!body)
 		return false;
 	if (x->body_bytes)
@@ -292,7 +308,7 @@ static void take_body(struct http_exchange *x, struct slice piece)
 		return;
 	}
 	if (!body_reserve(x, x->body_bytes + piece.size)) {
-		refuse_body(x);
+		http_refuse_body(&x->request);
 		return;
 	}
 	if (piece.data != x->body + x->body_bytes)

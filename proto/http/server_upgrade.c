@@ -136,7 +136,7 @@ void http_inner_turn_end(struct http_exchange *x)
 	inner->cancelled |= x->output.failed;
 	while (has_news(x) && !inner->paused)
 		hand_over(x);
-	if (has_news(x))
+	if (has_news(x) || (inner->paused && !inner->cancelled)) /* what it has handed over has not left yet */
 		return;
 	if (inner->cancelled && !x->request.gone)
 		http_exchange_tell_gone(x);

@@ -50,7 +50,7 @@ bool http_inner_start(
 	struct http_inner *inner, struct http_request *outer, const struct http_head *head, struct slice body);
 
 /* These do nothing unless the request runs. */
-void http_inner_pause(struct http_inner *inner, bool paused); /* no on_data in a later turn */
+void http_inner_pause(struct http_inner *inner, bool paused); /* no on_data or on_end in a later turn */
 void http_inner_cancel(struct http_inner *inner);             /* as if its client had left; only on_end follows */
 
 struct http_inner *http_inner_of(const struct http_request *request); /* NULL: it has a connection of its own */

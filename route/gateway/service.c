@@ -350,7 +350,10 @@ static void on_body(void *context, struct http_request *http, struct slice piece
 	struct request *request = http->user;
 
 	(void)context;
-	request->events->body(request, piece);
+	if (request->body_watch)
+		body_watch_take(request, piece);
+	else
+		request->events->body(request, piece);
 }
 
 static void on_request(void *context, struct http_request *http)
@@ -360,7 +363,7 @@ static void on_request(void *context, struct http_request *http)
 	(void)context;
 	if (request->identifying.waits)
 		request->identifying.body_came_early = true;
-	else
+	else if (!request->body_watch || !body_watch_delays(request, handle_in_turn))
 		handle_in_turn(request);
 }
 
@@ -405,6 +408,8 @@ static void on_done(void *context, struct http_request *http)
 		return;
 	if (request->postponed)
 		request_withdraw(request);
+	if (request->body_watch)
+		body_watch_end(request);
 	request_done(request);
 }
 

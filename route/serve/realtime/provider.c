@@ -160,6 +160,7 @@ void provider_socket_read_on(struct realtime_session *session)
 	enum websocket_result result = WEBSOCKET_EVENT;
 	struct websocket_event event;
 
+	holding_of(session)->is_paid = true; /* A slow client pauses the provider, so it is one message at a time. */
 	while (reads(session) && (result = websocket_next(&provider->reader, &event)) == WEBSOCKET_EVENT)
 		take_event(session, &event);
 	if (result == WEBSOCKET_BAD && event.code == WEBSOCKET_TRY_LATER) {
@@ -169,6 +170,7 @@ void provider_socket_read_on(struct realtime_session *session)
 	}
 	if (provider->open && !websocket_keep(&provider->reader))
 		drop_for_memory(session);
+	holding_of(session)->is_paid = false;
 	if (provider->open && provider->upstream.http.paused == reads(session))
 		upstream_pause(&provider->upstream, !reads(session));
 }
@@ -177,7 +179,9 @@ void provider_socket_received(struct upstream_call *upstream, struct slice bytes
 {
 	struct realtime_session *session = session_of_upstream(upstream);
 
+	holding_of(session)->is_paid = true;
 	if (!websocket_feed(&session->provider.reader, bytes))
 		drop_for_memory(session);
+	holding_of(session)->is_paid = false;
 	session_advance(session);
 }

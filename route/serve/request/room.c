@@ -5,11 +5,15 @@
 #include "route/serve/request/offload.h"
 #include "route/serve/request/route.h"
 
+#include <sys/param.h>
+
 #define POLL_NS (20 * NS_PER_MS)
+#define AWAITED_NS NS_PER_S /* for so long, a wait that has asked in vain counts as going on */
 
 enum {
 	CALL_BYTES = 48 * 1024,          /* of a call without its body */
 	CHUNKED_BODY_BYTES = 256 * 1024, /* stands for a body of unknown length */
+	MODEST_TEAM_PARTS = 16,          /* of all that callers may hold */
 };
 
 /* A request that waits at its head counts apart from its team until it has the room. */
@@ -34,8 +38,41 @@ static bool is_overdue(const struct room_wait *wait)
 	       (request_now_ns(request) >= wait->deadline_ns || atomic_load(&request->worker->services->draining));
 }
 
+/* Without the request's own, if it counts apart. */
+static uint64_t team_bytes(const struct request *request)
+{
+	const struct services *services = request->worker->services;
+	const struct key_settings *key = request->key ? request->key : request->caller.key;
+	uint64_t bytes = 0;
+
+	if (key && services->held)
+		held_bytes_get(services->held, team_held_owner(services, key).id, &bytes);
+	return bytes;
+}
+
+bool room_is_awaited(const struct request *request)
+{
+	uint64_t awaited_ns = atomic_load(&request->worker->services->awaited_ns);
+
+	return awaited_ns && request_now_ns(request) < awaited_ns + AWAITED_NS;
+}
+
+/* Of several waits it sees one, and at its next call perhaps another. */
+bool room_is_in_the_way(const struct request *request)
+{
+	const struct services *services = request->worker->services;
+
+	return room_is_awaited(request) &&
+	       team_bytes(request) > MIN(atomic_load(&services->awaited_bytes),
+					     atomic_load(&services->held->max_bytes) / MODEST_TEAM_PARTS);
+}
+
 static void look_again(struct room_wait *wait)
 {
+	struct services *services = wait->request->worker->services;
+
+	atomic_store(&services->awaited_bytes, team_bytes(wait->request) + wait->bytes);
+	atomic_store(&services->awaited_ns, request_now_ns(wait->request));
 	timer_arm(request_timers(wait->request), &wait->poll, request_now_ns(wait->request) + POLL_NS);
 }
 
@@ -98,6 +135,11 @@ static uint64_t body_bytes(const struct request *request)
 	return head->chunked ? CHUNKED_BODY_BYTES : head->has_length ? head->content_length : 0;
 }
 
+static bool is_large_and_arriving(const struct request *request)
+{
+	return body_bytes(request) > ROOM_SMALL_BODY_BYTES && !request->identifying.body_came_early;
+}
+
 bool request_reserve_or_wait(struct request *request, request_resume *resume)
 {
 	struct holding *held = &request->held;
@@ -113,8 +155,11 @@ bool request_reserve_or_wait(struct request *request, request_resume *resume)
 		return false;
 	if (request_is_in_crowd(request))
 		held->covered_bytes = held->counted_bytes; /* no allowance */
-	if (holding_reserve(held, room.bytes, room.purpose))
+	if (holding_reserve(held, room.bytes, room.purpose)) {
+		if (is_large_and_arriving(request))
+			body_watch_begin(request, request->http->head.chunked ? SIZE_MAX : room.bytes);
 		return false;
+	}
 	wait = request->settings->http.memory_wait_ns ? arena_alloc(&request->arena, sizeof(*wait)) : NULL;
 	if (!wait) {
 		held->refusal = HELD_PER_WORKSPACE;

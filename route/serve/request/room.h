@@ -1,8 +1,8 @@
 /*
  * Waiting for memory. A request reserves what its next stage will need (core/held_bytes.h), and waits if its team has
- * no room: at its head, before it is sent, and while a large response arrives. Any thread may free memory, so each
- * wait has a timer and asks again. It is on no list, and holds its request until it has ended, so nobody has to cancel
- * it.
+ * no room: at its head, within its body, before it is sent, and while a large response arrives. Any thread may free
+ * memory, so each wait has a timer and asks again. It is on no list, and holds its request until it has ended, so
+ * nobody has to cancel it.
  */
 #ifndef ROUTE_SERVE_REQUEST_ROOM_H
 #define ROUTE_SERVE_REQUEST_ROOM_H
@@ -28,8 +28,21 @@ static inline uint64_t room_deadline_ns(const struct request *request)
 
 void room_wait_start(struct room_wait *wait); /* after holding_reserve() has failed */
 
+bool room_is_awaited(const struct request *request); /* by any call of the process */
+
+/* The same, unless the request's team is modest and has less than the waiting one's would. So a flood ends nothing. */
+bool room_is_in_the_way(const struct request *request);
+
+enum { ROOM_PROGRESS_BYTES = 64 * 1024 }; /* an upload makes progress each time that so many more have arrived */
+
+/* body_watch.c. The others are for a request with `body_watch`, which has to end before the server is done with it. */
+void body_watch_begin(struct request *request, size_t whole_bytes);
+void body_watch_take(struct request *request, struct slice piece);           /* in place of events->body() */
+bool body_watch_delays(struct request *request, request_resume *when_whole); /* It is whole. True: that runs later. */
+void body_watch_end(struct request *request);
+
 /* A body, its parsed form and its translation. */
-enum { ROOM_BODY_COPIES = 3 };
+enum { ROOM_BODY_COPIES = 3, ROOM_SMALL_BODY_BYTES = REQUEST_ALLOWANCE_BYTES / (ROOM_BODY_COPIES + 1) };
 
 bool request_reserve_or_wait(struct request *request, request_resume *resume); /* for the next function */
 
@@ -40,8 +53,7 @@ bool request_reserve_or_wait(struct request *request, request_resume *resume); /
 static inline bool request_waits_for_room(struct request *request, request_resume *resume)
 {
 	const struct http_head *head = &request->http->head;
-	bool is_large = head->chunked ||
-			(head->has_length && head->content_length > REQUEST_ALLOWANCE_BYTES / (ROOM_BODY_COPIES + 1));
+	bool is_large = head->chunked || (head->has_length && head->content_length > ROOM_SMALL_BODY_BYTES);
 
 	return (is_large || request_is_in_crowd(request)) && request_reserve_or_wait(request, resume);
 }

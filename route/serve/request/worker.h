@@ -69,6 +69,7 @@ struct services {
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_bool has_objects;               /* this node or another has stored a file or a batch at a provider */
+	_Atomic uint64_t awaited_ns, awaited_bytes; /* of the latest wait for memory that asked in vain: room.h */
 	atomic_uint shards_starting;
 	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
 	atomic_uint report_count;                              /* route/admin/api/report.h */

@@ -2,7 +2,7 @@
 #include "route/serve/websocket/client.h"
 
 #include "core/clock.h"
-#include "route/serve/request/held.h"
+#include "route/serve/request/room.h"
 
 #include <assert.h>
 
@@ -25,14 +25,18 @@ static void send_frame(
 	struct client_socket *client, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
 {
 	LOCAL_TEXT(head, WEBSOCKET_HEAD_BYTES);
+	struct holding *held = &client->call.request->held;
+	bool was_paid = held->is_paid;
 
 	if (client->state != SOCKET_OPEN)
 		return;
+	held->is_paid = true; /* Whatever sends holds back while the socket is blocked, so no share breaks it off. */
 	websocket_add_head(&head, opcode, iovec_bytes(pieces, count), NULL);
 	client->blocked |= !request_write(client->call.request, text_slice(&head));
 	for (unsigned i = 0; i < count; i++)
 		client->blocked |=
 			!request_write(client->call.request, slice_of(pieces[i].iov_base, pieces[i].iov_len));
+	held->is_paid = was_paid;
 }
 
 static void send_control(struct client_socket *client, enum websocket_opcode opcode, struct slice payload)
@@ -294,6 +298,15 @@ static void arm_tick(struct client_socket *client)
 		request_now_ns(request) + (period_ns ? period_ns : TICK_WITHOUT_PINGS_NS));
 }
 
+/* A message that has stalled loses its extra time as a body does. */
+static bool gives_way(const struct client_socket *client)
+{
+	size_t bytes = client->reader.message.size;
+
+	return bytes >= client->ticked_bytes && bytes - client->ticked_bytes < ROOM_PROGRESS_BYTES &&
+	       room_is_in_the_way(client->call.request);
+}
+
 static void on_tick(struct timer *timer)
 {
 	struct client_socket *client = container_of(timer, struct client_socket, tick);
@@ -306,8 +319,9 @@ static void on_tick(struct timer *timer)
 		send_control(client, WEBSOCKET_PING, SLICE_NONE);
 	if (!reads(client)) /* the delay is not the client's */
 		client->call.body.arriving_since_ns = 0;
-	if (client->call.request->http->patient)
+	if (client->call.request->http->patient && !gives_way(client))
 		timeout_ns += client->reader.message.size * HTTP_PATIENCE_NS_PER_BYTE;
+	client->ticked_bytes = client->reader.message.size;
 	if (client->call.body.arriving_since_ns && timeout_ns &&
 		now_ns - client->call.body.arriving_since_ns > timeout_ns)
 		client_socket_close(client, WEBSOCKET_POLICY, SLICE("A message did not arrive in time."));

@@ -41,6 +41,7 @@ struct client_socket {
 	struct timer tick;
 	uint64_t expires_ns;  /* 0: it has been reported */
 	size_t queued_bytes;  /* of messages that the handler keeps: see client_socket_hold() */
+	size_t ticked_bytes;  /* of the arriving message, at the last tick */
 	bool blocked;         /* the client reads slowly: send no more than is needed */
 	bool held, stalled;   /* nothing is read: for the handler, or until the client has taken its replies */
 	bool hears_wind_down; /* the server wound down during the handshake */

@@ -80,12 +80,15 @@ static void pass_event(struct turn *turn, const struct sse_event *event)
 
 static void pass_events(struct turn *turn, struct slice bytes)
 {
+	struct holding *held = &turn_socket_request(turn)->held;
 	enum sse_result result;
 	struct sse_event event;
 
+	held->is_paid = true; /* The inner request has waited for the room, and keeps it until the client has read. */
 	while ((result = sse_next(&turn->events, &bytes, &event)) == SSE_EVENT)
 		if (!event.comment && slice_starts_with(event.data, SLICE("{")))
 			pass_event(turn, &event);
+	held->is_paid = false;
 	if (result != SSE_MORE)
 		http_inner_cancel(&turn->inner);
 	http_inner_pause(&turn->inner, turn->owner->client.blocked);

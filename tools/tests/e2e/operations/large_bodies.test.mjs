@@ -256,6 +256,74 @@ const slowness = {
   },
 };
 
+// No limit on bodies is set. Callers may hold 192 MiB, and a team 115.
+async function openShort(build) {
+  await needNamespaces();
+  const world = await openTimed(build, YAML);
+  await world.stop();
+  await world.start(world.config, { env: world.env, wrapper: inCgroup(world, { "memory.max": `${256 * MIB}\n` }) });
+  return world;
+}
+
+const waitCount = (world) => metric(world, "tollgate_memory_waits");
+
+// Resolves with a whole, large call once it waits for room.
+async function waiting(world, key) {
+  const call = upload(world, key, 30 * MIB);
+  call.ended = call.finish().catch(() => call.text);
+  await until(() => waitCount(world), "the large call waits");
+  return call;
+}
+
+async function expectStalledGiveWay(world, key) {
+  const modest = await begun(world, BLUE, 4e6, 3.5e6),
+    stalled = [await begun(world, RED, 30 * MIB, 29 * MIB), await begun(world, RED, 22 * MIB, 21 * MIB)],
+    call = await waiting(world, key);
+  await world.pass(12);
+  assert.deepEqual([call.text, ...stalled.map(({ text }) => text)], ["", "", ""]);
+  await world.pass(19);
+  assert.match(await call.ended, SERVED);
+  assert.match(await Promise.any(stalled.map(({ response }) => response())), TIMED_OUT);
+  assert.match(await modest.finish(), SERVED);
+}
+
+const givingWay = {
+  async "bodies that are only announced keep no colleague waiting, and are served when they come"(world) {
+    const heads = Array.from({ length: 8 }, () => upload(world, RED, 4 * MIB));
+    await until(async () => (await metric(world, "tollgate_requests_in_flight")) === 8, "all have begun");
+    assert.match(await upload(world, RED, 20 * MIB).finish(), SERVED);
+    for (const text of await Promise.all(heads.map(({ finish }) => finish()))) assert.match(text, SERVED);
+  },
+
+  "after its first 30 s, a stalled upload gives way to another team that waits": (world) =>
+    expectStalledGiveWay(world, BLUE),
+
+  "and to a colleague, while a modest team's does not": (world) => expectStalledGiveWay(world, RED),
+
+  async "so does a WebSocket's message"(world) {
+    const socket = await connect(world, "/v1/responses", { key: RED });
+    world.sockets.push({ destroy: () => socket.terminate() });
+    await arrived(world, 30 * MIB, () => socket.send(" ".repeat(30 * MIB), { fin: false }));
+    const call = await waiting(world, RED);
+    for (let i = 0; i < 2; i++) await world.pass(16);
+    assert.match(await call.ended, SERVED);
+    assert.equal((await socket.ended).code, 1008);
+  },
+
+  async "a slow upload is not cut while it makes progress, nor while nobody waits"(world) {
+    const slow = await begun(world, RED, 30 * MIB, 28 * MIB);
+    await world.pass(100);
+    await arrived(world, 100_000, () => slow.send(100_000));
+    const call = await waiting(world, RED);
+    for (let i = 0; i < 4; i++) {
+      await world.pass(4);
+      await arrived(world, 100_000, () => slow.send(100_000));
+    }
+    assert.match(await slow.finish(), SERVED);
+    assert.match(await call.ended, SERVED);
+  },
+};
+
 const LIMIT_BYTES = 512 * MIB,
   FLOOD_COUNT = 48;
 const peakBytes = ({ pid }) => 1024 * fs.readFileSync(`/proc/${pid}/status`, "utf8").match(/VmHWM:\s+(\d+)/)[1];
@@ -302,6 +370,7 @@ const limited = {
 export const suites = [
   { name: "large bodies", open: (build) => openScripted(build, YAML), tests: closing(sizes) },
   { name: "slow uploads", open: (build) => openTimed(build, YAML), tests: closing(slowness) },
+  { name: "slow uploads when memory is short", open: openShort, tests: closing(givingWay) },
   { name: "bodies under 512 MiB, one thread", open: openLimited(1), tests: closing(limited) },
   { name: "bodies under 512 MiB, two threads", open: openLimited(2), tests: closing(limited) },
 ];
