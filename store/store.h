@@ -6,7 +6,7 @@
  * position lies in every batch, so nothing is taken twice).
  *
  *   durability process: store_append() is the promise; its ticket completes in the same call.
- *   durability power:   the ticket completes by a letter when the group's batch is synced.
+ *   durability power:   the ticket completes by a letter when the group's batch is synced, or else the journal.
  *   durability relaxed: as process, but the journal needs no file: up to a second may be lost.
  */
 #ifndef STORE_STORE_H
@@ -47,7 +47,7 @@ void store_close(struct store *store); /* drains, commits, ends the threads */
 struct store_ticket {
 	struct letter letter; /* the store posts it to `shard` */
 	struct shard *shard;
-	void (*done)(struct store_ticket *ticket, int result); /* 0 or -EIO: the store cannot commit */
+	void (*done)(struct store_ticket *ticket, int result); /* 0 or -EIO: the disk fails under `power` */
 	int result;
 	/* The store's own. */
 	uint64_t position;
@@ -57,7 +57,7 @@ struct store_ticket {
 
 /*
  * Appends a receipt to the calling shard's journal. 1: durable as promised already, `ticket` unused. 0: ticket->done
- * follows on the shard. -EAGAIN: the journal is full or the store cannot commit: answer 503.
+ * follows on the shard. -EAGAIN: the journal is full: try again later.
  */
 int store_append(struct store *store, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);
 

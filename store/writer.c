@@ -77,10 +77,23 @@ static void send_back(struct writer *writer, struct port *port, uint64_t positio
 		port->first = ticket->next;
 		if (!port->first)
 			port->last = NULL;
-		/* Only `power` withholds a billed response: its receipt is kept for a later commit either way. */
-		ticket->result = writer->durability == DURABILITY_POWER ? result : 0;
+		ticket->result = result;
 		ticket->letter.open = on_ticket_back;
 		shard_post(ticket->shard, &ticket->letter, &writer->shard);
+	}
+}
+
+/*
+ * For receipts that wait for a later commit. A synced journal is as durable as that, and needs no more room. Only
+ * `power` withholds a billed response, and only if the disk fails for another reason than being full.
+ */
+static void send_back_uncommitted(struct writer *writer)
+{
+	for (struct port *port = writer->ports; port < writer->ports + writer->port_count; port++) {
+		int rc = port->first && writer->durability == DURABILITY_POWER ? journal_sync(port->journal) : 0;
+
+		send_back(
+			writer, port, UINT64_MAX, rc == 0 || rc == -ENOSPC || disk_state() == DISK_REFUSES ? 0 : -EIO);
 	}
 }
 
@@ -151,8 +164,7 @@ static void begin_failing(struct writer *writer)
 	atomic_fetch_add_explicit(&writer->failed_commits, 1, memory_order_relaxed);
 	atomic_store(&writer->failing, true);
 	writer->retry_ns = shard_now_ns(&writer->shard) + RETRY_NS;
-	for (unsigned i = 0; i < writer->port_count; i++)
-		send_back(writer, &writer->ports[i], UINT64_MAX, -EIO);
+	send_back_uncommitted(writer);
 	timer_disarm(&writer->shard.timers, &writer->timer);
 	wake_later(writer, RETRY_NS);
 }
@@ -248,13 +260,9 @@ static void run_retired(struct writer *writer)
 {
 	if (writer->spool)
 		fill_spool(writer);
-	for (unsigned i = 0; i < writer->port_count; i++) {
-		struct port *port = &writer->ports[i];
-
-		journal_release_followed(port->journal);
-		if (port->first)
-			send_back(writer, port, UINT64_MAX, journal_sync(port->journal) < 0 ? -EIO : 0);
-	}
+	for (unsigned i = 0; i < writer->port_count; i++)
+		journal_release_followed(writer->ports[i].journal);
+	send_back_uncommitted(writer);
 	note_room(writer);
 	wake_later(writer, DRAIN_NS);
 }
@@ -279,9 +287,7 @@ static void run(struct writer *writer, bool unhurried)
 	}
 	if (atomic_load(&writer->failing)) {
 		if (shard_now_ns(&writer->shard) < writer->retry_ns) {
-			/* Tickets that set out before failing was known. */
-			for (unsigned i = 0; i < writer->port_count; i++)
-				send_back(writer, &writer->ports[i], UINT64_MAX, -EIO);
+			send_back_uncommitted(writer);
 			wake_later(writer, writer->retry_ns - shard_now_ns(&writer->shard));
 			return;
 		}
@@ -424,9 +430,8 @@ int writer_append(
 	if (writer->durability == DURABILITY_RELAXED ||
 		(writer->durability == DURABILITY_PROCESS && disk_state() == DISK_WRITES))
 		return 1;
-	/* While commits fail the receipt is kept for a later one, since its call was made; but no promise is given. */
-	if (atomic_load(&writer->failing))
-		return writer->durability == DURABILITY_POWER ? -EAGAIN : 1;
+	if (writer->durability == DURABILITY_PROCESS && atomic_load(&writer->failing)) /* no commit is in sight */
+		return 1;
 	ticket->shard = shard;
 	ticket->position = position;
 	ticket->result = 0;

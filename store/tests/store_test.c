@@ -381,7 +381,7 @@ static void keeps_all_while_the_disk_refuses(void **state)
 	remove_tree(world.dir);
 }
 
-static void fails_tickets_while_the_disk_refuses(void **state)
+static void syncs_the_journal_while_commits_fail(void **state)
 {
 	struct store_ticket ticket = {.done = on_ticket_done};
 	struct world world = make_world();
@@ -394,14 +394,17 @@ static void fails_tickets_while_the_disk_refuses(void **state)
 	world.shards[0].user = counts;
 	limit_files(1);
 	assert_int_equal(append(&world, 0, 0, &ticket), 0);
-	while (counts[1] == 0)
+	while (counts[0] + counts[1] == 0)
 		shard_turn(&world.shards[0], shard_sleep(&world.shards[0]));
 	assert_false(store_writable(world.store));
-	assert_int_equal(append(&world, 0, 1, &ticket), -EAGAIN);
+	assert_int_equal(append(&world, 0, 1, &ticket), 0);
+	while (counts[0] + counts[1] == 1)
+		shard_turn(&world.shards[0], shard_sleep(&world.shards[0]));
+	assert_int_equal(counts[0], 2);
 	limit_files(RLIM_INFINITY);
 	wait_until_writable(&world, true);
 	assert_int_equal(append(&world, 0, 2, &ticket), 0);
-	while (counts[0] == 0)
+	while (counts[0] == 2)
 		shard_turn(&world.shards[0], shard_sleep(&world.shards[0]));
 	store_close(world.store);
 	close_shards(&world);
@@ -711,7 +714,7 @@ int main(void)
 		cmocka_unit_test(reports_what_waits_in_journals),
 		cmocka_unit_test(completes_tickets_when_synced),
 		cmocka_unit_test(keeps_all_while_the_disk_refuses),
-		cmocka_unit_test(fails_tickets_while_the_disk_refuses),
+		cmocka_unit_test(syncs_the_journal_while_commits_fail),
 		cmocka_unit_test(refuses_a_second_user),
 		cmocka_unit_test(says_when_the_journal_is_full),
 		cmocka_unit_test(stays_writable_when_an_emptied_journal_turns),

@@ -5,12 +5,16 @@
 #include "route/serve/call/guard.h"
 #include "route/serve/call/interim.h"
 #include "store/interim.h"
+#include "store/receipt.h"
 
 #include <assert.h>
+#include <errno.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-enum { REFUSALS_PER_S = 10 };
+#define RETRY_NS (100 * NS_PER_MS)
+
+enum { REFUSALS_PER_S = 10, DRAIN_RETRIES = 50 };
 
 static void fill_caller(const struct call *call, struct receipt *receipt)
 {
@@ -194,6 +198,55 @@ static void stored(struct store_ticket *ticket, int result)
 	request_release(call->request);
 }
 
+/* A receipt for which the journal had no room. It holds its request, in whose arena it lies. */
+struct late_receipt {
+	struct request *request;
+	struct timer retry;
+	struct store_ticket ticket;
+	struct slice record;
+	unsigned drain_count; /* of its tries during a drain */
+};
+
+static void late_stored(struct store_ticket *ticket, int result)
+{
+	(void)result; /* the response has gone */
+	request_release(container_of(ticket, struct late_receipt, ticket)->request);
+}
+
+/* A stop does not wait for a disk that stays full. */
+static void append_late(struct timer *timer)
+{
+	struct late_receipt *late = container_of(timer, struct late_receipt, retry);
+	const struct worker *worker = late->request->worker;
+	struct receipt receipt;
+	int result = receipt_decode(late->record, &receipt);
+
+	if (result == 0)
+		result = store_append(worker->services->store, worker->shard, &receipt, &late->ticket);
+	if (result == -EAGAIN && !(atomic_load(&worker->services->draining) && ++late->drain_count > DRAIN_RETRIES))
+		timer_arm(request_timers(late->request), timer, request_now_ns(late->request) + RETRY_NS);
+	else if (result != 0)
+		request_release(late->request);
+}
+
+/* The provider has billed, so the response goes out, and the receipt follows. False: out of memory. */
+static __attribute__((noinline)) bool append_later(struct call *call)
+{
+	struct request *request = call->request;
+	struct late_receipt *late = arena_alloc(&request->arena, sizeof(*late) + RECEIPT_BYTES_MAX);
+	int size = late ? receipt_encode(&call->receipt, (char *)(late + 1), RECEIPT_BYTES_MAX) : 0;
+
+	if (size <= 0)
+		return false;
+	*late = (struct late_receipt){.request = request,
+		.ticket = {.shard = request->worker->shard, .done = late_stored},
+		.record = slice_of(late + 1, (size_t)size)};
+	request_hold(request);
+	timer_init(&late->retry, append_late);
+	timer_arm(request_timers(request), &late->retry, request_now_ns(request) + RETRY_NS);
+	return true;
+}
+
 /* Returns true if stored() will be called. */
 static bool append(struct call *call)
 {
@@ -208,8 +261,8 @@ static bool append(struct call *call)
 		call->kind->fill_receipt(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
 	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
+	call->receipt_lost = result < 0 && !append_later(call);
 	call->receipt.accounts = SLICE_NONE;
-	call->receipt_lost = result < 0;
 	if (result == 0)
 		request_hold(call->request);
 	return result == 0;

@@ -72,7 +72,7 @@ export const UPSTREAM = [
 const MASKED = ["--ring-without", "all"];
 const SHORT = ", head_timeout_ms: 1000, body_timeout_ms: 1000, write_stall_timeout_ms: 2000, keepalive_timeout_ms: 3000";
 const OUTCOMES = ["200 served", "502 upstream_error", "event upstream_error", "connection: ECONNREFUSED", "connection: ECONNRESET"];
-const FULL_ANSWERS = ["200 served", "503 overloaded", "event overloaded"];
+const FULL_ANSWERS = ["200 served", "503 overloaded"];
 const FILLED = { rssGrowthMb: atMost(160) };
 const STEPS = { "an hour forward": 3600, "an hour back": -3600, "to where it was": 0 };
 

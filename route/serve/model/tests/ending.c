@@ -320,21 +320,36 @@ SPEC(receipt_does_not_hold_a_refusal)
 	storage_syncs(0);
 }
 
+SPEC(answer_goes_out_while_the_journal_is_full_and_its_receipt_follows)
+{
+	chat("free", CHAT("solo"));
+	storage.unwritable = true;
+	serve(0);
+	assert_answer(200, "Hello");
+	advance_ms(1000);
+	assert_int_equal(storage.receipt_count, 0);
+	storage.unwritable = false;
+	advance_ms(1000);
+	assert_int_equal(storage.receipt_count, 1);
+	assert_contains(storage.receipt_json, "\"model\":\"solo\"");
+	assert_int_equal(storage.receipt.status, 200);
+}
+
 SPEC(answer_completes_neither_a_stream_nor_sound_without_a_receipt)
 {
+	storage.syncs = true;
 	chat("free", STREAM("solo"));
-	storage.unwritable = true;
 	provider_streams(0, OPENING WORDS("Hello") CLOSING);
 	provider_ends(0);
+	storage_syncs(-EIO);
 	assert_answer(200, "stream was not completed");
 	assert_lacks(client.body, DONE);
 
-	storage.unwritable = false;
 	post("/v1/audio/speech", "free", "", SPEECH);
-	storage.unwritable = true;
 	provider_head(0, 200, "audio/mpeg");
 	provider_sends(0, "ID3");
 	provider_ends(0);
+	storage_syncs(-EIO);
 	assert_true(client.broken);
 }
 
@@ -377,6 +392,7 @@ int ending_tests(void)
 		TEST(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage),
 		TEST(receipt_holds_the_answer_until_it_is_durable),
 		TEST(receipt_does_not_hold_a_refusal),
+		TEST(answer_goes_out_while_the_journal_is_full_and_its_receipt_follows),
 		TEST(answer_completes_neither_a_stream_nor_sound_without_a_receipt),
 		TEST_WITH(shadow_asks_a_better_model_after_the_answer,
 			"routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
