@@ -191,6 +191,13 @@ static enum stored_progress find_next(
 	return table.data ? take_table(conversation, table, refusal) : STORED_READY;
 }
 
+/* Any other response is sent even if it cannot be stored, and says so. */
+static bool depends_on_storing(const struct responses_conversation *asked)
+{
+	return asked->background != JSON_NONE ||
+	       (asked->conversation_id.data && conversation_object_is_own(asked->conversation_id));
+}
+
 enum stored_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
 {
 	const struct stored_scope *scope = &conversation->stored.scope;
@@ -205,9 +212,8 @@ enum stored_progress conversation_read(struct conversation *conversation, struct
 	conversation->store =
 		asked.store && conversation->api == API_RESPONSES && stored_allows_conversations(scope->workspace);
 	conversation->input = asked.input;
-	if (conversation->store && !store_keeps_content(scope->store))
-		return stored_refuse(
-			refusal, stored_error_no_room(scope, "a conversation", "Set 'store' to false to skip that."));
+	if (conversation->store && !store_keeps_content(scope->store) && depends_on_storing(&asked))
+		return stored_refuse(refusal, stored_error_no_room(scope, "a conversation", "Try again later."));
 	return find_next(conversation, &asked, refusal);
 }
 
@@ -509,6 +515,26 @@ int conversation_write_event(struct conversation *conversation, struct slice eve
 	int err = parse_event(scope, event);
 
 	return err ? err : write_turn(conversation, json_member(scope->json, 0, SLICE("response")));
+}
+
+struct slice conversation_deny_storing(
+	const struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event)
+{
+	const struct stored_scope *scope = &conversation->stored.scope;
+	struct slice whole = is_event ? slice_of(pieces->iov_base, pieces->iov_len) : SLICE_NONE, value;
+	json_ref store;
+	size_t at;
+
+	if (is_event ? parse_event(scope, whole) : json_parse_pieces(scope->json, scope->arena, pieces, count))
+		return SLICE_NONE;
+	store = json_member(scope->json, is_event ? json_member(scope->json, 0, SLICE("response")) : 0, SLICE("store"));
+	if (!chat_is_true(scope->json, store))
+		return SLICE_NONE;
+	if (!is_event)
+		whole = json_document(scope->json);
+	value = json_raw(scope->json, store);
+	at = whole.size - json_document(scope->json).size + (size_t)(value.data - json_document(scope->json).data);
+	return join(scope->arena, slice_of(whole.data, at), SLICE("false"), slice_after(whole, at + value.size));
 }
 
 int conversation_view_input(const struct conversation *conversation)

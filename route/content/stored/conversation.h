@@ -74,6 +74,10 @@ void conversation_edit_answer(const struct conversation *conversation, json_ref 
 int conversation_write_answer(struct conversation *conversation, const struct iovec *pieces, unsigned count);
 int conversation_write_event(struct conversation *conversation, struct slice event);
 
+/* Returns such a response or event with `store: false`. Overwrites the view. NULL data: it stays as it is. */
+struct slice conversation_deny_storing(
+	const struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event);
+
 /* Lists the turn's items in named->added, from a whole response or a stream's last event. As above. */
 int conversation_list_turn(
 	struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event);

@@ -91,10 +91,35 @@ static struct recorded read_stream(struct model_call *call)
 	return recording_read(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
+static enum call_step deny_storing(struct call *base)
+{
+	const struct payload *payload = &model_call_of(base)->payload;
+	struct response *response = &base->response;
+	struct iovec *piece = arena_alloc(&base->request->arena, sizeof(*piece));
+	struct slice denied;
+
+	if (!piece)
+		return CALL_NEXT;
+	*piece = iovec_of(base->last_bytes);
+	denied = payload->stream ? conversation_deny_storing(payload->conversation, piece, 1, true)
+				 : conversation_deny_storing(
+					   payload->conversation, response->body, response->body_count, false);
+	if (denied.data && payload->stream) {
+		base->last_bytes = denied;
+	} else if (denied.data) {
+		*piece = iovec_of(denied);
+		response->body = piece;
+		response->body_count = 1;
+	}
+	return CALL_NEXT;
+}
+
 static enum call_step lose_turn(struct call *base)
 {
-	summary_tell_unstored(model_call_of(base));
-	return CALL_NEXT;
+	struct model_call *call = model_call_of(base);
+
+	summary_tell_unstored(call);
+	return call->session ? CALL_NEXT : call_offload(base, answer_bytes(call), deny_storing, NULL);
 }
 
 static enum call_step write_session(struct call *base)

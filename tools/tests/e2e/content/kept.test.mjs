@@ -121,18 +121,22 @@ const borders = {
     const branch = await respond(world, "large", { input: "another way", previous_response_id: ids[40] });
     assert.deepEqual(await questions(world, branch.id), [...said.slice(0, 41), "another way"]);
   },
-  "below the disk's reserve calls are served, and nothing is bought that cannot be kept": async (world) => {
+  "below the disk's reserve calls are served, and nothing is bought that depends on being kept": async (world) => {
     const before = await keep(world, "large", 1, 10);
     await world.stop();
     await world.start(`disk_reserve_bytes: ${2 ** 50}`);
-    assert.equal((await respond(world, "large", { input: "Hi" }, 503)).error.code, "store_not_writable");
+    assert.equal(
+      (await respond(world, "large", { input: "Hi", background: true }, 503)).error.code,
+      "store_not_writable",
+    );
     assert.equal(
       (await post(world, "/v1/chat/completions", chat("mock"), { key: "large", headers: { "idempotency-key": "1" } }))
         .status,
       503,
     );
     assert.equal(await metric(world, "tollgate_upstream_attempts_total"), 0);
-    await respond(world, "large", { input: "Hi", store: false });
+    for (const more of [{}, { store: true }, { store: false }, { previous_response_id: before[0] }])
+      assert.equal((await respond(world, "large", { input: "Hi", ...more })).store, false);
     assert.deepEqual(await statuses(world, "large", before), [200]);
     await eventually(() => /disk_reserve_bytes/.test(world.gateway.child.output()), "the warning");
   },

@@ -49,6 +49,20 @@ const tests = {
     await until(() => world.said().includes("stored content is deleted before it expires"), "the log warns");
   },
 
+  async "a flood of more than the disk holds is served, and each response says whether it was stored"(world) {
+    const sent = [];
+    await Promise.all(
+      times(AGENTS, async (_, agent) => {
+        for (let i = 0; i < 70; i++) {
+          const { status, headers, json } = await respond(world, agent, 500_000, { store: true });
+          assert.deepEqual([status, json.store], [200, !headers["x-gateway-stored"]]);
+          sent.push(json.store);
+        }
+      }),
+    );
+    console.log(`# ${sent.filter(Boolean).length} of ${sent.length} were stored`);
+  },
+
   async "the 404 names the quota and its size"(world) {
     const { error } = await respond(world, APPLICATION, 10, { previous_response_id: "resp_1" });
     assert.match(error.message, new RegExp(`'retention.kept_bytes' \\(${QUOTA_BYTES}\\)`));
