@@ -360,6 +360,8 @@ void attempt_resume(struct attempt *attempt, enum attempt_pause why)
 	if (!attempt_is_running(attempt) || !(attempt->connection.pauses & why))
 		return;
 	attempt->connection.pauses &= ~(unsigned)why;
+	if (attempt->connection.room)
+		attempt_leave_room(attempt);
 	if (!attempt->connection.pauses)
 		http_call_resume(&attempt->http);
 }

@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-/* For a request that names no dimensions. */
-enum { LIKELY_DIMENSIONS = 3072, MOST_DIMENSIONS = 8192 };
+/* For a request that names no dimensions. It waits only for the least, since a guess must not delay it. */
+enum { LEAST_DIMENSIONS = 256, LIKELY_DIMENSIONS = 3072, MOST_DIMENSIONS = 8192 };
 /* A number as base64, in a list, and on an indented line of its own. Some servers send numbers in place of base64. */
 enum { BASE64_BYTES = 6, LISTED_BYTES = 10, INDENTED_BYTES = 24, MOST_BYTES = 40 };
 enum { CALL_COPIES = 6 }; /* that a call makes at most, when it joins, translates and caches its response */
@@ -57,6 +57,7 @@ bool payload_measure_vectors(struct payload *payload, struct api_error *refusal)
 		return api_error_refuse_memory(refusal);
 	size->max_bytes = MAX(http->max_response_bytes, MIN(most_bytes, http->max_vectors_bytes));
 	size->likely_bytes = MIN(numbers * (base64 ? BASE64_BYTES : INDENTED_BYTES), size->max_bytes);
+	size->least_bytes = is_named ? size->likely_bytes : size->likely_bytes / (LIKELY_DIMENSIONS / LEAST_DIMENSIONS);
 	request->arena.max_bytes = MAX(request->arena.max_bytes, CALL_COPIES * size->max_bytes);
 	payload->vectors_size = size;
 	return true;

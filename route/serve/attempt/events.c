@@ -262,6 +262,8 @@ void events_data(struct attempt *attempt, struct slice data)
 
 			if (pending_bytes > STREAM_EVENT_BYTES)
 				attempt_await_room(attempt, pending_bytes);
+			else if (attempt->connection.room)
+				attempt_leave_room(attempt);
 			return;
 		}
 		if (result != SSE_EVENT)

@@ -54,6 +54,8 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
  * and what is in hand is taken all the same.
  */
 void attempt_await_room(struct attempt *attempt, size_t bytes);
+void attempt_leave_room(
+	struct attempt *attempt); /* for one with `connection.room`, whose large event may have passed */
 
 /* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);

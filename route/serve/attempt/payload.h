@@ -30,7 +30,7 @@ struct refused_reasoning {
 
 /* What a request for embeddings says of its response's size. */
 struct vectors_size {
-	size_t likely_bytes, max_bytes;
+	size_t least_bytes, likely_bytes, max_bytes; /* The first two differ if it names no dimensions. */
 };
 enum { VECTORS_COPIES = 2 }; /* such a response and its parsed form */
 

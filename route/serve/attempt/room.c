@@ -17,9 +17,12 @@ struct answer_room {
 	bool waits;
 };
 
+/* The attempt may run again, with the next request for a long answer. */
 static bool is_needed(const struct room_wait *wait)
 {
-	return attempt_is_running(((const struct answer_room *)wait)->attempt);
+	struct answer_room *room = container_of((struct room_wait *)(uintptr_t)wait, struct answer_room, wait);
+
+	return room->waits = attempt_is_running(room->attempt);
 }
 
 static void read_on(struct room_wait *wait, bool found)
@@ -76,4 +79,18 @@ void attempt_await_room(struct attempt *attempt, size_t bytes)
 	if (!room->waits)
 		room_wait_start(&room->wait);
 	room->waits = true;
+}
+
+/* A stream may go on for minutes, and others wait for its turn. Only the turn beyond the total is kept meanwhile. */
+void attempt_leave_room(struct attempt *attempt)
+{
+	const struct attempt_stream *stream = &attempt->stream;
+	struct holding *held = &attempt->request->held;
+
+	if (attempt->state != ATTEMPT_STREAMING || attempt->connection.pauses || attempt->request->offloaded ||
+		stream->sse.pending.size + stream->messages.pending.size > STREAM_EVENT_BYTES)
+		return;
+	if (!held->turn || held->turn != &held->owner.table->last_turn ||
+		atomic_load(&held->owner.table->total_bytes) < atomic_load(&held->owner.table->max_bytes))
+		holding_unreserve(held);
 }

@@ -169,7 +169,7 @@ static enum call_step finish_reading(struct call *base)
 	const struct vectors_size *vectors = model_call_of(base)->payload.vectors_size;
 
 	body_uncount(base);
-	return vectors ? call_await_room(base, VECTORS_COPIES * vectors->likely_bytes, find_user, refuse_room)
+	return vectors ? call_await_room(base, VECTORS_COPIES * vectors->least_bytes, find_user, refuse_room)
 		       : find_user(base);
 }
 

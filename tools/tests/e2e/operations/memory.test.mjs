@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { metric } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
-import { read, send } from "../support/client.mjs";
+import { open as openRequest, read, send } from "../support/client.mjs";
 import { yamlOf } from "../support/gateway.mjs";
 import { MASTER_KEY, freePort, until } from "../support/harness.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
@@ -28,12 +28,14 @@ import {
   waitCount,
 } from "../support/memory_world.mjs";
 import { EVENTS, STREAM, chunk } from "../support/scripted_provider.mjs";
+import { PROVIDER_KEY, connect, startRealtimeProvider } from "../support/sockets.mjs";
 
 const LIMIT_BYTES = 256 * MIB;
 const RESPONSES = "/v1/responses";
 const LARGE = "a".repeat(12 * MIB);
 const FILLER = Buffer.from(JSON.stringify(saying("f".repeat(2 * MIB - 1000))));
 const TOO_MUCH = Buffer.from(JSON.stringify(saying("f".repeat(24 * MIB))));
+const VECTORS = { model: "small", input: Array(500).fill("word"), dimensions: 3072 };
 
 const isIdle = async (world) => (await metric(world, "tollgate_requests_in_flight")) + (await heldBytes(world)) === 0;
 
@@ -111,6 +113,15 @@ function answerLarge({ path, body }) {
   ];
 }
 
+// The end of a stream of Responses repeats its text four times.
+const HALF = LARGE.slice(LARGE.length / 2);
+const answerHalf = () => [200, chunk({ role: "assistant", content: HALF }) + STREAM, EVENTS];
+
+async function withSockets(world, targets, test) {
+  const sockets = await Promise.all(targets.map((target) => connect(world, target, { key: secretOf("t0") })));
+  await test(sockets).finally(() => sockets.forEach((socket) => socket.terminate()));
+}
+
 const ROUTES = [
   [CHAT, saying("Hi")],
   [CHAT, saying("Hi", "translated")],
@@ -153,6 +164,59 @@ const billed = {
         replies.map(({ result, error }) => error ?? result.content[0].text.length),
         Array(3).fill(LARGE.length),
       );
+    }),
+
+  "and the large messages of WebSockets, however slowly they are read": (world) =>
+    whileFull(world, answerHalf, () =>
+      withSockets(world, Array(4).fill(RESPONSES), async (sockets) => {
+        const before = await waitCount(world);
+        for (const socket of sockets) {
+          socket.pause();
+          socket.say({ type: "response.create", model: "small", input: "Hi", store: false });
+        }
+        await until(async () => (await waitCount(world)) > before, "a response waits until another is read");
+        for (const socket of sockets) socket.resume();
+        for (const { response } of await Promise.all(sockets.map((socket) => socket.until("response.completed"))))
+          assert.equal(response.output[0].content[0].text.length, `${HALF}Hello`.length);
+      }),
+    ),
+
+  "and those of a realtime session": (world) =>
+    whileFull(world, answerLarge, () =>
+      withSockets(world, ["/v1/realtime?model=voice"], async ([socket]) => {
+        await socket.until("session.created");
+        const session = Object.assign(world.realtime.last, { holds: true }),
+          before = await heldBytes(world),
+          delta = LARGE + LARGE;
+        socket.say({ type: "response.create" });
+        const { response_id } = await socket.until("response.output_audio_transcript.delta");
+        socket.pause();
+        for (let i = 0; i < 2; i++) session.say("response.output_audio.delta", { response_id, delta });
+        session.finish();
+        await until(async () => (await heldBytes(world)) > before + delta.length, "the gateway holds the first one");
+        socket.resume();
+        const lengths = (await socket.until("response.done")).before.map((event) => event.delta.length);
+        assert.deepEqual(lengths, [delta.length, delta.length]);
+      }),
+    ),
+
+  "a stream whose large event has passed holds up no other response": (world) =>
+    whileFull(world, answerLarge, async () => {
+      const body = JSON.stringify(saying("Hi", "small", { stream: true }));
+      let upstream,
+        bytes = 0;
+      world.provider.script = ((script) => (call, response) => {
+        if (upstream) return script(call, response);
+        (upstream = response).writeHead(200, EVENTS).write(chunk({ role: "assistant", content: LARGE }));
+        return response;
+      })(world.provider.script);
+      begin(world, CHAT, body.length)
+        .end(body)
+        .on("response", (response) => response.on("data", (piece) => (bytes += piece.length)));
+      await until(() => bytes > LARGE.length, "the event has passed");
+      let status;
+      ask(world, CHAT, saying("Hi")).then((response) => (status = response.status));
+      await until(() => status === 200, "the other response comes").finally(() => upstream.end(STREAM));
     }),
 
   "a response waits for one that is not read, and ends if its own client leaves": (world) =>
@@ -204,9 +268,11 @@ const billed = {
     world.provider.script = ({ body }) => (JSON.parse(body).stream ? [200, STREAM, EVENTS] : undefined);
     assert.equal((await respond({ input: "Hi" })).headers["x-gateway-stored"], undefined);
     for (const more of [{}, { conversation, store: false }]) {
-      const { status, headers } = await respond(more);
-      assert.deepEqual([status, headers["x-gateway-stored"]], [200, "false"]);
+      const { status, headers, json } = await respond(more);
+      assert.deepEqual([status, headers["x-gateway-stored"], json.store], [200, "false", false]);
     }
+    const last = JSON.parse((await respond({ stream: true })).text.trim().split("data: ").at(-1));
+    assert.deepEqual([last.type, last.response.store], ["response.completed", false]);
     for (const more of [{}, { conversation, store: false }, { background: true }])
       assert.match((await respond({ ...more, stream: true })).text, /"stored":false.*response\.completed/s);
 
@@ -228,7 +294,47 @@ async function withSettings(world, more, test) {
 }
 const withHttp = (world, http, test) => withSettings(world, { http: { ...world.settings.http, ...http } }, test);
 
+function beginChunked(world) {
+  const headers = { "content-type": "application/json", "transfer-encoding": "chunked" };
+  return openRequest(world, "POST", CHAT, { key: secretOf("t0"), headers, agent: false });
+}
+
 const waits = {
+  "a chunked body waits for room, and is refused only after that": (world) =>
+    whileFull(world, small, async ({ free }) => {
+      const send = () => read(beginChunked(world).end(TOO_MUCH)).catch(({ code }) => ({ code }));
+      await withHttp(world, { memory_wait_ms: 50 }, async () => {
+        const request = beginChunked(world);
+        request.write(TOO_MUCH);
+        assert.equal((await read(request)).code, "held_per_workspace");
+        request.destroy();
+      });
+      let hasEnded = false;
+      const response = send().finally(() => (hasEnded = true)),
+        leaving = beginChunked(world).on("error", () => {});
+      leaving.write(TOO_MUCH);
+      await until(async () => hasEnded || (await waitCount(world)) === 3, "both wait");
+      leaving.destroy();
+      free();
+      assert.equal((await response).status, 200);
+    }),
+
+  async "half-read bodies that do not fit together are served one after another"(world) {
+    world.provider.script = (call) => void (call.body = {});
+    const requests = Array.from({ length: 12 }, () => beginChunked(world)),
+      responses = requests.map((request) => read(request).catch(({ code }) => ({ status: code })));
+    for (const request of requests) request.end(TOO_MUCH);
+    assert.deepEqual(tally(await Promise.all(responses)), { 200: requests.length });
+    await until(() => isIdle(world), "every byte is given back");
+  },
+
+  "embeddings do not wait for dimensions that are only guessed": (world) =>
+    whileFull(world, answerLarge, async () => {
+      let status;
+      ask(world, "/v1/embeddings", { ...VECTORS, dimensions: undefined }).then((got) => (status = got.status));
+      await until(() => status === 200, "they are served");
+    }),
+
   async "a burst of uploads that does not fit is served"(world) {
     world.provider.script = undefined;
     for (const model of ["small", "translated"])
@@ -257,7 +363,7 @@ const waits = {
 
   "a client may leave while its call waits": (world) =>
     whileFull(world, small, async ({ last }) => {
-      const body = JSON.stringify({ model: "small", input: Array(500).fill("word") }),
+      const body = JSON.stringify(VECTORS),
         embedding = begin(world, "/v1/embeddings", body.length).end(body);
       await until(async () => (await waitCount(world)) === 2, "both wait");
       embedding.destroy();
@@ -267,7 +373,7 @@ const waits = {
 
   "a key that is revoked while its calls wait buys nothing": (world) =>
     whileFull(world, small, async ({ last, free }) => {
-      const embedding = ask(world, "/v1/embeddings", { model: "small", input: Array(500).fill("word") });
+      const embedding = ask(world, "/v1/embeddings", VECTORS);
       await until(async () => (await waitCount(world)) === 2, "both wait");
       const before = world.provider.calls.length;
       await withSettings(world, { keys: world.settings.keys.slice(1) }, async () => {
@@ -284,7 +390,7 @@ const waits = {
         const before = world.provider.calls.length;
         for (const { status, code, error } of [
           await read(begin(world, CHAT, 30 * MIB)),
-          await ask(world, "/v1/embeddings", { model: "small", input: Array(500).fill("word") }),
+          await ask(world, "/v1/embeddings", VECTORS),
         ]) {
           assert.deepEqual([status, code], [429, "held_per_workspace"]);
           assert.match(error.message, /\d+ MiB that the gateway's memory limit/);
@@ -388,8 +494,13 @@ const own = {
 async function more(world) {
   const server = await startMcpServer({ revision: LEGACY, tools: [tool("large", () => LARGE)] }),
     names = ["t0", "t1", "t2"];
-  world.closers.push(server);
+  world.realtime = await startRealtimeProvider();
+  world.closers.push(server, world.realtime);
   return {
+    providers: [
+      { name: "r", kind: "openai", base_url: `${world.realtime.url}/v1`, credentials: [{ api_key: PROVIDER_KEY }] },
+    ],
+    models: [{ id: "voice", provider: "r", upstream_model: "gpt-realtime", price: { input: 1, output: 1 } }],
     keys: names.map((name) => ({
       name,
       team: name,

@@ -24,7 +24,7 @@ export function skipIfSanitized({ build }) {
   if (/CONFIG_(SANITIZE(_THREADS)?|VALGRIND) 1/.test(options)) skip("a sanitizer has heaps of its own");
 }
 
-function settingsOf(world, more) {
+function settingsOf(world, { providers = [], models = [], ...more }) {
   const teams = Array.from({ length: TEAM_COUNT }, (_, i) => ({ id: `t${i}` })),
     credentials = [{ api_key: "upstream" }],
     { url } = world.provider;
@@ -35,10 +35,12 @@ function settingsOf(world, more) {
     providers: [
       { name: "p", kind: "openai_compatible", base_url: `${url}/v1`, credentials },
       { name: "a", kind: "anthropic", base_url: url, credentials },
+      ...providers,
     ],
     models: [
       { id: "small", provider: "p", price: { input: 1, output: 1 } },
       { id: "translated", provider: "a", price: { input: 1, output: 1 } },
+      ...models,
     ],
     teams,
     keys: teams.map(({ id }) => ({ name: id, team: id, secret: secretOf(id) })),
