@@ -115,6 +115,7 @@ static void print_deployment(
 	json_put_bool(text, "rejected", f.rejected);
 	json_put_string(text, "breaker", breaker_names[f.breaker]);
 	json_put_bool(text, "disabled", f.disabled);
+	json_put_bool(text, "provider_disabled", atomic_load(&d->provider->disabled));
 	add_milliseconds(text, "cooling_ms", f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
 	json_put_u64(text, "in_flight", f.in_flight);
 	json_put_u64(text, "provider_calls_max", deployment_calls_max(first_use));
@@ -166,8 +167,31 @@ static bool refuse_deployment(struct request *request, unsigned status, struct s
 	return page_refuse(request, status, code, message, SLICE("deployment"));
 }
 
-/* The deployment that the body names. False: refused. */
-static bool read_name(struct request *request, struct deployment **deployment)
+/* What an operator's word is about: one deployment, or a whole provider. */
+struct target {
+	struct deployment *one; /* NULL: all of the provider's */
+	struct provider_load *provider;
+	const char *name;
+	atomic_bool *disabled;
+};
+
+static bool find_target(const struct deployment_view *view, struct slice name, struct target *target)
+{
+	struct deployment_walk walk = {.view = view};
+	struct deployment *one = deployment_view_find(view, name);
+
+	*target = one ? (struct target){one, one->provider, one->name, &one->disabled} : (struct target){0};
+	for (const struct deployment_option *use; !target->name && (use = deployment_walk_next(&walk));) {
+		struct provider_load *provider = use->of->provider;
+
+		if (slice_equal(slice_of_string(provider->name), name))
+			*target = (struct target){NULL, provider, provider->name, &provider->disabled};
+	}
+	return target->name;
+}
+
+/* What the body names. False: refused. */
+static bool read_target(struct request *request, bool takes_provider, struct target *target)
 {
 	struct json_parser *json = request->worker->json;
 	json_ref name;
@@ -178,8 +202,8 @@ static bool read_name(struct request *request, struct deployment **deployment)
 	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)
 		return refuse_deployment(request, 400, SLICE("invalid_type"),
 			SLICE("Name the deployment: {\"deployment\": \"provider/credential/model\"}."));
-	*deployment = deployment_view_find(request->snapshot->deployments, json_string(json, name));
-	if (!*deployment)
+	if (!find_target(request->snapshot->deployments, json_string(json, name), target) ||
+		(!target->one && !takes_provider))
 		return refuse_deployment(request, 404, SLICE("deployment_not_found"),
 			SLICE("There is no deployment with this name. GET /admin/deployments lists them."));
 	return true;
@@ -189,63 +213,76 @@ static bool read_name(struct request *request, struct deployment **deployment)
 static void take_back(void *asker, const struct tenancy_note *note)
 {
 	struct request *request = asker;
-	struct deployment *deployment = deployment_view_find(request->snapshot->deployments, note->object);
+	struct target target;
 
-	if (deployment)
-		atomic_store(&deployment->disabled, note->record.value.data == NULL);
+	if (find_target(request->snapshot->deployments, note->object, &target))
+		atomic_store(target.disabled, note->record.value.data == NULL);
 }
 
-/* Answers with the deployment as it is now, once the note is down. */
+/* Answers with the target as it is now, once the note is down. */
 static void note_down(
-	struct request *request, const struct deployment *deployment, bool was_reset, const struct tenancy_note *note)
+	struct request *request, const struct target *target, bool was_reset, const struct tenancy_note *note)
 {
 	struct deployment_walk walk = {.view = request->snapshot->deployments};
-	size_t capacity = 6 * (strlen(deployment->name) + DEPLOYMENT_ERROR_WORDS_BYTES) + 4096 +
-			  512 * request->settings->model_count;
+	size_t capacity =
+		6 * (strlen(target->name) + DEPLOYMENT_ERROR_WORDS_BYTES) + 4096 + 512 * request->settings->model_count;
 	struct text text = arena_text(&request->arena, capacity);
 
+	if (!target->one) {
+		text_char(&text, '{');
+		json_put_string(&text, "provider", target->name);
+		json_put_bool(&text, "disabled", atomic_load(target->disabled));
+		text_char(&text, '}');
+	}
 	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));)
-		if (use->of == deployment)
+		if (use->of == target->one)
 			print_deployment(request, use, was_reset, &text);
 	admin_note(request, note, text_slice(&text));
 }
 
-/* What became of a deployment that was in use or not. */
-static void note_use(struct request *request, const struct deployment *deployment, bool was_disabled)
+static void set_disabled(struct request *request, const struct target *target, bool disabled)
 {
 	static const struct slice states[] = {{"{\"disabled\":false}", 18}, {"{\"disabled\":true}", 17}};
-	bool disabled = atomic_load(&deployment->disabled);
+	bool was_disabled = atomic_exchange(target->disabled, disabled);
 	char id[DEPLOYMENT_ID_BYTES];
 	struct tenancy_note note = {.kind = "deployment",
 		.verb = disabled ? "disable" : "enable",
-		.object = slice_of_string(deployment->name),
+		.object = slice_of_string(target->name),
 		.before = states[was_disabled],
 		.after = states[disabled],
 		.undo = was_disabled == disabled ? NULL : take_back};
 
-	deployment_id(deployment->name, id);
+	deployment_id(target->name, id);
 	note.record = (struct record){.table = RECORDS_DISABLED,
 		.id = arena_copy(&request->arena, slice_of(id, sizeof(id))),
 		.value = disabled ? note.object : SLICE_NONE};
-	note_down(request, deployment, !disabled, &note);
+	note_down(request, target, !disabled, &note);
 }
 
 static void admin_deployment_disable(struct request *request)
 {
-	struct deployment *deployment;
+	struct target target;
 
-	if (read_name(request, &deployment))
-		note_use(request, deployment, atomic_exchange(&deployment->disabled, true));
+	if (read_target(request, true, &target))
+		set_disabled(request, &target, true);
 }
 
 static void admin_deployment_enable(struct request *request)
 {
-	struct deployment *deployment;
+	struct deployment_walk walk = {.view = request->snapshot->deployments};
+	struct target target;
 
-	if (!read_name(request, &deployment))
+	if (!read_target(request, true, &target))
 		return;
-	deployment_reset(deployment, request->worker->health);
-	note_use(request, deployment, atomic_exchange(&deployment->disabled, false));
+	if (target.one && atomic_load(&target.provider->disabled)) {
+		refuse_deployment(request, 400, SLICE("invalid_value"),
+			SLICE("Its whole provider is disabled. Enable that first, by the provider's name."));
+		return;
+	}
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));)
+		if (target.one ? use->of == target.one : use->of->provider == target.provider)
+			deployment_reset(use->of, request->worker->health);
+	set_disabled(request, &target, false);
 }
 
 /* Nothing is held against it any more. That is not stored: what a provider does next says more than an old word. */
@@ -255,16 +292,16 @@ static void admin_deployment_reset(struct request *request)
 		[BREAKER_OPEN] = {"{\"breaker\":\"open\"}", 18},
 		[BREAKER_HALF_OPEN] = {"{\"breaker\":\"half_open\"}", 23}};
 	struct tenancy_note note = {.kind = "deployment", .verb = "reset", .after = states[BREAKER_CLOSED]};
-	struct deployment *deployment;
 	struct deployment_figures figures;
+	struct target target;
 
-	if (!read_name(request, &deployment))
+	if (!read_target(request, false, &target))
 		return;
-	deployment_sum(deployment, request_now_ns(request), &figures);
-	note.object = slice_of_string(deployment->name);
+	deployment_sum(target.one, request_now_ns(request), &figures);
+	note.object = slice_of_string(target.name);
 	note.before = states[figures.breaker];
-	deployment_reset(deployment, request->worker->health);
-	note_down(request, deployment, true, &note);
+	deployment_reset(target.one, request->worker->health);
+	note_down(request, &target, true, &note);
 }
 
 const struct route admin_deployments_routes[] = {

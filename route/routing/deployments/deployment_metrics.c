@@ -75,7 +75,7 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 {
 	bool trunk_is_unused;
 
-	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&trunk->disabled, memory_order_relaxed)};
+	*f = (struct deployment_figures){.disabled = deployment_is_disabled(trunk)};
 	add_family(trunk, true, now_ns, f);
 	trunk_is_unused = !f->attempts;
 	for (unsigned family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++) {

@@ -79,6 +79,11 @@ struct health_group *deployments_health(struct deployments *deployments)
 	return &deployments->health;
 }
 
+static struct provider_load *provider_named(struct deployments *deployments, struct slice name)
+{
+	return find_or_add(&deployments->providers, name, LAYOUT_OF(struct provider_load), free);
+}
+
 static struct deployment_credential *credential_named(struct deployments *deployments, struct slice name)
 {
 	struct deployment_credential *c =
@@ -163,8 +168,7 @@ struct deployment *deployments_register(
 	if (!d)
 		return NULL;
 	if (!d->provider)
-		d->provider = find_or_add(
-			&deployments->providers, slice_of_string(provider), LAYOUT_OF(struct provider_load), free);
+		d->provider = provider_named(deployments, slice_of_string(provider));
 	if (!d->credential)
 		d->credential = credential_named(deployments, slice_of(d->name, credential_bytes));
 	if (d->credential && !d->credential_states)
@@ -230,14 +234,18 @@ struct health *deployments_find_health(struct deployments *deployments, struct s
 
 int deployments_set_disabled(struct deployments *deployments, struct slice name, bool disabled)
 {
-	struct deployment *d;
+	struct provider_load *provider = NULL;
+	struct deployment *d = NULL;
 
 	pthread_mutex_lock(&deployments->making);
-	d = deployment_named(deployments, name);
+	if (memchr(name.data, '/', name.size))
+		d = deployment_named(deployments, name);
+	else
+		provider = provider_named(deployments, name);
 	pthread_mutex_unlock(&deployments->making);
-	if (!d)
+	if (!d && !provider)
 		return -ENOMEM;
-	atomic_store(&d->disabled, disabled);
+	atomic_store(d ? &d->disabled : &provider->disabled, disabled);
 	return 0;
 }
 

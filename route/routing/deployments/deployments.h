@@ -54,6 +54,7 @@ struct provider_load {
 	struct provider_pool pool;
 	uint64_t next_alert_ns[OUTAGE_ALERTS]; /* as struct deployment_outage */
 	atomic_bool ignored_own_credential;    /* the log has said that a client's own did not fit */
+	atomic_bool disabled;                  /* by an operator, with all deployments that it has or will have */
 	char name[];
 };
 
@@ -117,6 +118,12 @@ struct deployment {
 	char name[];                        /* provider/credential/model; a branch's begins with FAMILY: */
 };
 
+static inline bool deployment_is_disabled(const struct deployment *trunk)
+{
+	return atomic_load_explicit(&trunk->disabled, memory_order_relaxed) ||
+	       atomic_load_explicit(&trunk->provider->disabled, memory_order_relaxed);
+}
+
 /* One way to serve a model. */
 struct deployment_option {
 	const struct model_settings *model;
@@ -165,7 +172,10 @@ int deployments_open(struct deployments **deployments, unsigned shard_count);
 void deployments_close(struct deployments *deployments);
 struct health_group *deployments_health(struct deployments *deployments);
 
-/* Takes a deployment out of use or puts it back, even if no configuration has it yet. 0 or -ENOMEM. */
+/*
+ * Takes a deployment out of use or puts it back, even if no configuration has it yet. A name without a slash is a whole
+ * provider's. 0 or -ENOMEM.
+ */
 int deployments_set_disabled(struct deployments *deployments, struct slice name, bool disabled);
 
 /* A deployment's name, of any length, as the id of a record: hexadecimal. */

@@ -80,7 +80,7 @@ static inline enum receipt_verdict judge_state(const struct plan_request *r, con
 	const struct breaker *breaker = &d->health.states[r->shard].breaker;
 
 	*until_ns = 0;
-	if (atomic_load_explicit(&option->of->disabled, memory_order_relaxed))
+	if (deployment_is_disabled(option->of))
 		return VERDICT_DISABLED;
 	if (lacks_token(option, r->now_ns))
 		return VERDICT_NO_CREDENTIAL;
@@ -416,7 +416,7 @@ static bool is_disabled(const struct plan_request *r, const struct deployment_op
 
 	if (r->facts->replayed)
 		return recall_health(r, option, &until_ns).verdict == VERDICT_DISABLED;
-	return atomic_load_explicit(&option->of->disabled, memory_order_relaxed);
+	return deployment_is_disabled(option->of);
 }
 
 bool plan_is_out_of_rotation(const struct plan_request *r, unsigned model)

@@ -48,7 +48,7 @@ static bool serves_as(const struct request *request, const struct deployment_opt
 
 static bool is_open_as(const struct request *request, const struct deployment_option *option, const void *wanted)
 {
-	return serves_as(request, option, wanted) && !atomic_load(&option->of->disabled);
+	return serves_as(request, option, wanted) && !deployment_is_disabled(option->of);
 }
 
 bool credentials_are_disabled(
@@ -61,7 +61,7 @@ bool credentials_are_disabled(
 
 static bool is_open_at(const struct request *request, const struct deployment_option *option, const void *provider)
 {
-	return strcmp(option->provider->name, provider) == 0 && !atomic_load(&option->of->disabled) &&
+	return strcmp(option->provider->name, provider) == 0 && !deployment_is_disabled(option->of) &&
 	       lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
 		       request->key, option->model);
 }

@@ -114,8 +114,9 @@ static bool test_provider(struct client *client, const struct arguments *argumen
 		return client_fail(client, "%s did not list its models: %.*s", arguments->operand,
 			SLICE_ARGUMENTS(client_text(client, 0, "error")));
 	if (!client_has_text(client, 0, "verified", "true"))
-		return client_fail(
-			client, "%s cannot be asked for its models, so nothing was tested", arguments->operand);
+		return client_fail(client,
+			"%s cannot be asked for its models, so neither its address nor its credential was verified",
+			arguments->operand);
 	if (!client->json)
 		terminal_format_line(stdout, "%s has listed its models. Nothing was changed.", arguments->operand);
 	return true;
@@ -147,7 +148,7 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 
 static const struct command_verb verbs[] = {
 	{"list", NULL, "list them with their states and last errors (the default)"},
-	{"disable", "NAME", "send no more calls to it, also after a restart"},
+	{"disable", "NAME", "send no more calls to it, or to a provider, also after a restart"},
 	{"enable", "NAME", "put it back into use, and close its breaker"},
 	{"test", "PROVIDER", "ask a provider for its models, with the gateway's credentials"},
 	{0},

@@ -66,8 +66,8 @@ Routing:
       query: { model?: string -- Lists only this model and adds its details. }
       answer: { data: [{ name: string, kind: string, base_url: string, models: [{ id: string, credential: string | null, upstream_model: string, details?: ModelDetails }] }] }
     GET /admin/deployments: { id: listDeployments, summary: List deployments and their breakers, answer: { object: =list, data: [Deployment] } }
-    POST /admin/deployments/disable: { id: disableDeployment, summary: Take a deployment out of use, body: DeploymentName, answer: Deployment }
-    POST /admin/deployments/enable: { id: enableDeployment, summary: Put a deployment back, body: DeploymentName, answer: Deployment }
+    POST /admin/deployments/disable: { id: disableDeployment, summary: Take a deployment or a provider out of use, body: DeploymentOrProvider, answer: { $or: [Deployment, ProviderUse] } }
+    POST /admin/deployments/enable: { id: enableDeployment, summary: Put a deployment or a provider back, body: DeploymentOrProvider, answer: { $or: [Deployment, ProviderUse] } }
     POST /admin/deployments/reset: { id: resetDeployment, summary: Close a deployment's breaker, body: DeploymentName, answer: Deployment }
 
   schemas:
@@ -97,6 +97,8 @@ Routing:
       idle_ms: integer | null -- The provider's timeout, if it is set.
       total_ms: integer | null -- Likewise.
     DeploymentName: { deployment: string -- As provider/credential/model. }
+    DeploymentOrProvider: { deployment: string -- As provider/credential/model. A provider's name stands for all that it has or will have. }
+    ProviderUse: { provider: string, disabled: boolean, $with: Replicated }
     Deployment:
       $with: [DeploymentName, Replicated]
       models: [string]
@@ -104,7 +106,8 @@ Routing:
       listed_or_used: boolean -- False for a wildcard's model that its provider does not list and nobody has called.
       rejected: boolean -- The provider has rejected the credential.
       breaker: =closed | =open | =half_open
-      disabled: boolean
+      disabled: boolean -- By itself or with its provider.
+      provider_disabled: boolean
       cooling_ms: number | null
       in_flight: integer
       provider_calls_max: integer

@@ -29,7 +29,7 @@ export const Badge = ({ tone = "plain", children }: { tone?: Tone; children: Com
 
 const TONES: [Tone, RegExp][] = [
   ["good", /^(2\d\d|active|alive|applied|chosen|closed|delivered|hit|in_use|ready|semantic|shared|up)$/],
-  ["warn", /^(4\d\d|cooling|degraded|disabled|expired|frozen|half_open|limited|moving|over_budget|suspect)$/],
+  ["warn", /^(4\d\d|cooling|degraded|disabled|expired|frozen|half_open|limited|moving|over_budget|paused|suspect)$/],
   [
     "bad",
     /^(5\d\d|breaker_open|dead|down|failed|failing|no_credential|no_majority|open|rejected|revoked|unreachable)$/,

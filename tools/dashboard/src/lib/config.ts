@@ -60,22 +60,29 @@ export interface Verdict {
   error: string | null;
 }
 
-const UNVERIFIED = "The provider listed no models, so the test proves nothing. Check the address and the credential.";
+const UNVERIFIED = {
+  title: "Nothing was verified",
+  text: "This provider cannot be asked for its models, so only a call will show whether the address and the credential work.",
+};
 
 /** Returns if a provider has passed its test, or the user goes on anyway. */
 export async function requirePassed({ ok, verified, error }: Verdict, overrule: string) {
-  if (!ok || !verified) await objectTo({ title: "The test did not pass", text: error ?? UNVERIFIED, overrule });
+  if (!ok) await objectTo({ title: "The test did not pass", text: error ?? "", overrule });
+  else if (!verified) await objectTo({ ...UNVERIFIED, overrule });
 }
+
+/** Asks a provider for its models as it would be after the changes. */
+export const tryProvider = (body: { provider: string; credential?: string; changes: Change[] }) =>
+  ask<Verdict>("POST", "/admin/config/test", { body });
 
 export function useConfig() {
   const file = useGet<ConfigFile>(may("PATCH /admin/config") ? "/admin/config" : null);
   const { document, version, writable, reason } = file.data ?? {};
 
-  /** With `tried`, that provider is first asked for its models as it would be after the changes. */
+  /** With `tried`, that provider is tried first. */
   async function save(done: string, changes: Change[], tried?: { provider: string; credential?: string } | false) {
     if (!changes.length) return;
-    if (tried)
-      await requirePassed(await ask("POST", "/admin/config/test", { body: { ...tried, changes } }), "Save anyway");
+    if (tried) await requirePassed(await tryProvider({ ...tried, changes }), "Save anyway");
     await change(done, "PATCH", "/admin/config", { version, changes });
   }
 

@@ -56,6 +56,7 @@ export interface Deployment {
   rejected: boolean;
   breaker: string;
   disabled: boolean;
+  provider_disabled: boolean;
   in_flight: number;
   attempts: number;
   failures: number;

@@ -17,6 +17,7 @@ import {
   removeProvider,
   requirePassed,
   setOrRemove,
+  tryProvider,
 } from "../lib/config";
 import { API_KEY, newCredential, storedFields, typeOf } from "../lib/credentials";
 import { useDraft } from "../lib/drafts";
@@ -130,7 +131,7 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
   const draft = useDraft("provider", (edits) => providerForm(services, edits).fields, start);
   const { edits } = draft;
   const { service, kind, credential, own, fields } = providerForm(services, edits);
-  const { isKey } = credential;
+  const { isKey, fromCaller } = credential;
 
   // Another kind has other types of credential.
   const edit = (next: Edits) => draft.onEdits(next.service === edits.service ? next : { ...next, type: "" });
@@ -151,11 +152,12 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
       throw new ApiError(`There is already a provider named ${name}. Choose another name.`, 0, "name");
     const first = withPath(applyEdits(credential.fields, edits), "identity.source", credential.source);
     const base_url = isKey ? await test(first.api_key, place.base_url) : place.base_url;
-    const credentials = isKey && !first.api_key ? [] : [{ ...first, from_caller: credential.fromCaller }];
+    const credentials = isKey && !first.api_key ? [] : [{ ...first, from_caller: fromCaller }];
     const replacesDemo = me.value?.first_run && config.providers.some((each) => each.name === "demo");
     const changes: Change[] = [
       { op: "add", path: ["providers"], value: pruned({ name, kind, ...place, base_url, credentials }) },
     ];
+    if (!isKey && !fromCaller) await requirePassed(await tryProvider({ provider: name, changes }), "Add anyway");
     const { all } = applyEdits(fields, edits, start);
     if (all) changes.push({ op: "add", path: ["models"], value: { id: `${name}/*`, provider: name } });
     if (replacesDemo) changes.push(...removeProvider("demo", config, await allModels()));
@@ -167,12 +169,12 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
   return (
     <form class="stack" aria-busy={draft.task.busy} onSubmit={draft.submitWith(add)}>
       <p class="muted">
-        {isKey
-          ? "The gateway first asks the provider for its models, which tests the key and costs nothing."
-          : "This credential is not tested first. If it fails, this page says why."}
+        {fromCaller
+          ? "Nothing is verified, since the gateway has no credential to ask this provider with."
+          : "The gateway first asks the provider for its models, which tests the credential and costs nothing."}
       </p>
       <Fields {...editing(draft)} object={start} onEdits={edit} />
-      <FormFoot draft={draft} submit={isKey ? "Test and add" : "Add"} onCancel={onDone} />
+      <FormFoot draft={draft} submit={fromCaller ? "Add" : "Test and add"} onCancel={onDone} />
     </form>
   );
 }

@@ -3,8 +3,8 @@ import { Action, FormOpener } from "../components/actions";
 import { Items } from "../components/affected";
 import { Card } from "../components/layout";
 import { Badge, Named } from "../components/values";
-import { ask, change, refresh, toast } from "../lib/api";
-import { counted, duration } from "../lib/format";
+import { ask, change, toast } from "../lib/api";
+import { duration } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { type Deployment, type Model, chatModelIds } from "../lib/objects";
 import { providerOf } from "../lib/outages";
@@ -95,42 +95,21 @@ export function ExposedModels({ rows }: { rows: Exposed[] }) {
   );
 }
 
-/** Disables or enables each of a provider's deployments. */
 export function PauseProvider(props: { name: string; deployments: Deployment[]; exposed: Exposed[] }) {
   const { name, deployments, exposed } = props;
-  const running = deployments.filter((each) => !each.disabled);
   const stranded = exposed.flatMap(({ id, providers }) => (providers.includes(name) ? id : []));
-  const each = (some: Deployment[], verb: string, done: string) => async () => {
-    const path = `/admin/deployments/${verb}`;
-    const [last, ...others] = some.map(({ deployment }) => ({ deployment }));
-    try {
-      for (const body of others) await ask("POST", path, { body });
-    } catch (error) {
-      refresh();
-      throw error;
-    }
-    await change(done, "POST", path, last);
-  };
+  const post = (verb: string, done: string) => () =>
+    change(`${done} ${name}`, "POST", `/admin/deployments/${verb}`, { deployment: name });
   if (!deployments.length) return null;
-  if (!running.length)
+  if (deployments.some((each) => each.provider_disabled))
     return (
-      <FormOpener
-        label="Resume"
-        title={`Resume ${name}?`}
-        submit="Resume"
-        onSubmit={each(deployments, "enable", `Resumed ${name}`)}
-      >
-        This enables its {counted(deployments.length, "deployment")}, also those that were disabled before the pause.
+      <FormOpener label="Resume" title={`Resume ${name}?`} submit="Resume" onSubmit={post("enable", "Resumed")}>
+        It gets calls again. A deployment that was disabled by itself stays so.
       </FormOpener>
     );
   return (
-    <FormOpener
-      label="Pause"
-      title={`Pause ${name}?`}
-      submit="Pause"
-      onSubmit={each(running, "disable", `Paused ${name}`)}
-    >
-      This disables its {counted(running.length, "deployment")} until you resume it. Calls in flight go on.{" "}
+    <FormOpener label="Pause" title={`Pause ${name}?`} submit="Pause" onSubmit={post("disable", "Paused")}>
+      It gets no new calls until you resume it. Calls in flight go on.{" "}
       {stranded.length > 0 && <b>Nothing else serves these models:</b>}
       <Items of={stranded} />
     </FormOpener>

@@ -36,7 +36,7 @@ const detailOf = ({ models, token }: Deployment) =>
 
 function stateOf(deployment: Deployment) {
   const { state, rejected, breaker, disabled } = deployment;
-  if (disabled) return state;
+  if (disabled) return deployment.provider_disabled ? "paused" : state;
   if (rejected) return "rejected";
   if (state === "in_use" && deployment.failing) return "failing";
   return breaker === "half_open" ? breaker : state;
@@ -96,9 +96,10 @@ const COLUMNS: Column<Deployment>[] = [
   numberColumn("First token", (each) => each.ewma_ms.first_token, duration),
 ];
 
-function controls({ deployment, disabled }: Deployment) {
+function controls({ deployment, disabled, provider_disabled }: Deployment) {
   const post = (verb: string, done: string) => () =>
     change(`${done} ${deployment}`, "POST", `/admin/deployments/${verb}`, { deployment });
+  if (provider_disabled) return null;
   if (disabled) return <Action label="Enable" run={post("enable", "Enabled")} />;
   return (
     <>
@@ -222,7 +223,7 @@ const PROVIDER_COLUMNS: Column<Provider>[] = [
 ];
 
 /** A wildcard also serves the catalog's models that its provider does not list. They show once they are used or sought. */
-const isShown = (each: Deployment) => each.listed_or_used || each.disabled || param("q");
+const isShown = (each: Deployment) => each.listed_or_used || (each.disabled && !each.provider_disabled) || param("q");
 
 /** A bound admin sees no deployments, which are the whole gateway's. */
 function OwnConnections() {
@@ -251,8 +252,10 @@ function AllProviders() {
     deployments: rows.filter((each) => providerOf(each) === name),
   }));
   const finds = (each: Deployment) => searchFinds(each.deployment, titleOf(each), each.models);
-  // A rejected credential takes all its deployments out, and its provider's row shows it.
-  const singled = rows.filter((each) => (param("q") ? finds(each) : each.state !== "in_use" && !each.rejected));
+  // A pause or a rejected credential takes many deployments out, and their provider's row shows it.
+  const singled = rows.filter((each) =>
+    param("q") ? finds(each) : each.state !== "in_use" && !each.rejected && !each.provider_disabled,
+  );
   const actions = (provider: Provider) => (
     <>
       <ModelsOf {...provider} />

@@ -88,6 +88,7 @@ async function addModel(tab, Name, provider, upstream) {
   );
 }
 
+const UNVERIFIED = "Nothing was verified";
 const column = async (tab, table, title) => (await tab.table(table)).map((row) => row[title]);
 
 export const editing = {
@@ -248,7 +249,9 @@ export const editing = {
         await tab.click("Add provider");
         await tab.fill({ Provider: [service], Name, "Base URL": cloud.url + path, ...values });
         if (Name === "google" || Name === "entra") await tab.inspect(`provider-form-${Name}`);
-        await tab.click("Add");
+        await tab.click("Test and add");
+        const objection = { vertex: UNVERIFIED, bedrock: UNVERIFIED, compatible: "The test did not pass" }[service];
+        if (objection) await tab.sees(objection).then(() => tab.click("Add anyway"));
         await tab.go("Models");
         await addModel(tab, `${Name}/m`, Name, "m");
         assert.match(await ownerOf(Name), owner);
@@ -284,12 +287,16 @@ export const editing = {
     },
   ),
 
-  // The browser answers the PATCH itself, so no gateway asks a metadata service. The unticked form proves that first.
+  // The browser answers the trial and the PATCH itself, so no gateway asks a metadata service. The unticked form proves that first.
   "the box for the metadata service writes identity.metadata, and only when it is ticked": within(
     emptyFolder,
     async (tab, world) => {
       const BOX = "Use the role of the machine or pod (metadata service)";
-      let added;
+      let added, tried;
+      await tab.page.route("**/admin/config/test", (route) => {
+        tried = route.request().postDataJSON().changes[0].value;
+        return route.fulfill({ json: { ok: true, verified: true } });
+      });
       await tab.page.route("**/admin/config", (route) => {
         if (route.request().method() === "GET") return route.continue();
         added = route.request().postDataJSON().changes[0].value;
@@ -303,7 +310,9 @@ export const editing = {
       ])
         for (const ticked of [false, true]) {
           await tab.click("Add provider");
-          await tab.submit({ Provider: [service], "Base URL": world.mock.base, ...values, [BOX]: ticked }, "Add");
+          await tab.fill({ Provider: [service], "Base URL": world.mock.base, ...values, [BOX]: ticked });
+          await tab.click("Test and add");
+          assert.deepEqual(tried, added);
           assert.deepEqual(added.credentials, [{ identity: ticked ? { source, metadata: true } : { source } }]);
         }
     },

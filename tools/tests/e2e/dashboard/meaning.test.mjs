@@ -179,7 +179,7 @@ const tests = {
     await tab.open("providers");
     await tab.click("Add provider");
     await tab.submit({ Provider: ["bedrock"], "API key": "key", "Base URL": `${world.origin}/wrong` }, "Test and add");
-    await tab.sees("the test proves nothing");
+    await tab.sees("Nothing was verified");
     await tab.click("Cancel");
     assert.deepEqual(await names(), ["north", "south"]);
     await tab.submit({ Provider: ["compatible"], Name: "lost" }, "Test and add");
@@ -211,7 +211,10 @@ const tests = {
     await tab.press("Escape", "Escape");
     await tab.click("Pause", north);
     assert.deepEqual(await tab.top.locator("li").allTextContents(), ["north/alone"]);
+    const writes = [];
+    tab.page.on("request", (request) => request.method() !== "GET" && writes.push(request.postDataJSON()));
     await tab.click("Pause");
+    assert.deepEqual(writes, [{ deployment: "north" }]);
     world.calls = [];
     const statuses = async () => [(await say(world, "north/alone")).status, (await say(world, "north/covered")).status];
     assert.deepEqual([await statuses(), world.calls.map(({ secret }) => secret)], [[503, 200], ["sk-south"]]);

@@ -68,6 +68,29 @@ const tests = {
     await must(admin(world, "POST", "/admin/deployments/enable", { deployment: "mock/a/mock-off" }));
     assert.equal(await served(world), "off");
   },
+
+  async "a provider is disabled as a whole, also in models that it gains, and leaves each deployment's own state"(
+    world,
+  ) {
+    const set = (verb, deployment) => admin(world, "POST", `/admin/deployments/${verb}`, { deployment });
+    const off = model("off", 0.95);
+    await world.reload({ models: [off, weak] });
+    await must(set("disable", "mock/a/mock-off"));
+    assert.deepEqual(await must(set("disable", "mock")), { provider: "mock", disabled: true });
+    assert.equal(await served(world, { model: "weak" }), 503);
+    await world.restart();
+    await world.reload({ models: [off, weak, model("new", 0.9)] });
+    for (const name of ["weak", "new", "auto"]) assert.equal(await served(world, { model: name }), 503);
+    assert.equal((await set("enable", "mock/a/mock-weak")).status, 400);
+    for (const [verb, name] of [
+      ["reset", "mock"],
+      ["disable", "moc"],
+      ["disable", ""],
+    ])
+      assert.equal((await set(verb, name)).status, 404);
+    await must(set("enable", "mock"));
+    assert.deepEqual([await served(world), await served(world, { model: "off" })], ["new", 503]);
+  },
 };
 
 export const suites = [
