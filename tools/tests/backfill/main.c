@@ -1,12 +1,13 @@
 /*
- * backfill: makes a store with a past. It copies random receipts of a stopped gateway into a new data_dir, spread over
- * the last days with a rhythm of day and night. Only ids, times, latencies, further end users and,
- * if asked for, runs are invented.
+ * backfill: makes a store with a past. It copies random receipts of a stopped gateway into a data_dir that has none,
+ * spread over the last days with a rhythm of day and night. Only ids, times, latencies, further end users (not with
+ * --same-users) and, if asked for, runs are invented.
  */
 #include "core/clock.h"
 #include "store/commit.h"
 
 #include <err.h>
+#include <errno.h>
 #include <limits.h>
 #include <math.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@ enum { SAMPLES_MAX = 65536, GROUP_RECEIPTS = 8, JOURNAL_BYTES = 1 << 20, BUSIEST
 struct backfill {
 	struct rand rand;
 	uint64_t count, days, runs;
+	bool same_users;
 	unsigned sample_count;
 	struct slice samples[SAMPLES_MAX]; /* records, from the heap */
 	struct slice sample;               /* the one that was copied last */
@@ -111,7 +113,7 @@ static void invent_user(struct backfill *fill, struct receipt *receipt, struct t
 {
 	uint64_t count = fill->count / RECEIPTS_A_USER;
 
-	if (!count || !receipt->user.size)
+	if (!count || !receipt->user.size || fill->same_users)
 		return;
 	text_add(&name, receipt->user);
 	text_char(&name, '.');
@@ -171,7 +173,7 @@ static void write_store(struct backfill *fill, const char *data_dir)
 	struct kv *kv;
 	char why[512];
 
-	if (mkdir(data_dir, 0700) < 0)
+	if (mkdir(data_dir, 0700) < 0 && errno != EEXIST)
 		err(1, "%s", data_dir);
 	kv = open_database(data_dir, false);
 	if (commit_open(&commit, kv, NULL, why, sizeof(why)) < 0)
@@ -196,11 +198,14 @@ static uint64_t read_number(const char *text, unsigned long max)
 
 int main(int argc, char **argv)
 {
+	const bool same_users = strcmp(argv[argc - 1], "--same-users") == 0;
 	struct backfill *fill;
 
+	argc -= same_users;
 	if (argc != 6 && argc != 7)
-		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED [RUNS]");
+		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED [RUNS] [--same-users]");
 	fill = allocate(1, sizeof(*fill));
+	fill->same_users = same_users;
 	fill->count = read_number(argv[3], 1000000000);
 	fill->days = read_number(argv[4], 3650);
 	fill->runs = argc == 7 ? read_number(argv[6], fill->count) : 0;
