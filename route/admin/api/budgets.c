@@ -11,10 +11,12 @@
 #include <stdio.h>
 
 enum { WORK_A_PAGE = 1000 }; /* counts owners examined plus rows printed */
+enum { KEYS_MAX = 100 };
 
 struct cursor {
 	uint64_t part;
 	struct slice after;
+	struct slice keys; /* the only ones to list, with commas between; NULL data: all */
 };
 
 struct page {
@@ -138,14 +140,23 @@ static bool print_next_team(struct page *page)
 	return team;
 }
 
-static bool print_next_key(struct page *page)
+static void print_key(struct page *page, const struct key_settings *key)
 {
-	const struct key_settings *key = next_tenant(page, TENANT_KEY);
-
 	if (key && !key->revoked_at_ns && (budget_has_amount(key->budget.nusd) || key->budget.model_count))
 		print_budgets(page, admin_budget_owner(page->request, TENANT_KEY, key));
 	else
 		page->owners++;
+}
+
+static bool print_next_key(struct page *page)
+{
+	const struct request *request = page->request;
+	const struct key_settings *key = page->cursor.keys.data ? NULL : next_tenant(page, TENANT_KEY);
+
+	print_key(page, key);
+	for (struct slice ids = page->cursor.keys; ids.size;)
+		print_key(page,
+			bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, slice_cut(&ids, ',')));
 	return key;
 }
 
@@ -204,7 +215,7 @@ static void print_page(const struct request *request, struct text *json)
 	text_literal(json, "{\"data\":[");
 	while (page.cursor.part < PARTS && !is_full(&page))
 		if (!page_parts[page.cursor.part](&page))
-			page.cursor = (struct cursor){.part = page.cursor.part + 1};
+			page.cursor = (struct cursor){.part = page.cursor.part + 1, .keys = page.cursor.keys};
 	if (page.cursor.part == PARTS) {
 		text_literal(json, "],\"next_cursor\":null}\n");
 		return;
@@ -221,6 +232,16 @@ static bool read_cursor(struct slice value, struct cursor *cursor)
 	       cursor->after.size <= RECORD_ID_BYTES_MAX;
 }
 
+static bool read_keys(struct slice value, struct cursor *cursor)
+{
+	unsigned count = 0;
+
+	cursor->keys = value.size ? value : SLICE("");
+	for (; value.size; slice_cut(&value, ','))
+		count++;
+	return count <= KEYS_MAX;
+}
+
 static void admin_budgets(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
@@ -232,8 +253,10 @@ static void admin_budgets(struct request *request)
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, cursor)))
 			continue;
+		if (slice_equal(name, SLICE("keys")) && read_keys(value, cursor))
+			continue;
 		request_refuse_invalid(request, SLICE("invalid_query"),
-			SLICE("The only parameter is cursor, from the previous page."), name);
+			SLICE("Parameters are keys (up to 100 ids), and cursor, from the previous page."), name);
 		return;
 	}
 	request_answer_printed(request, MEDIA_JSON, print_page);

@@ -162,12 +162,16 @@ static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 /* ---- lists ---- */
 
+enum { IDS_MAX = 100, IDS_BYTES_MAX = 8192 };
+
 struct list_query {
 	const struct tenancy_ask *ask;
 	enum tenant_kind kind;
 	struct slice workspace, team, status, project_kind, cursor; /* NULL data: any */
 	char search[SEARCH_BYTES_MAX + 1];                         /* empty: any */
 	char user[SEARCH_BYTES_MAX + 1];                           /* likewise */
+	struct slice ids; /* of keys, with commas between, in `ids_memory`; NULL data: any */
+	char ids_memory[IDS_BYTES_MAX];
 	struct slice searched; /* the last id of a page that ended before it was full; NULL data: none */
 	unsigned limit;
 	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
@@ -259,11 +263,24 @@ static bool read_search(struct slice value, char search[static SEARCH_BYTES_MAX 
 	return true;
 }
 
+static bool read_ids(struct slice value, struct list_query *query)
+{
+	size_t size = value.size <= IDS_BYTES_MAX ? text_percent_decode(value, query->ids_memory) : SIZE_MAX;
+	unsigned count = 0;
+
+	if (size > IDS_BYTES_MAX)
+		return false;
+	query->ids = slice_of(query->ids_memory, size);
+	for (struct slice rest = query->ids; rest.size; slice_cut(&rest, ','))
+		count++;
+	return count <= IDS_MAX;
+}
+
 static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 {
 	static const char expected[] =
 		"Lists take limit (1 to 1000) and cursor, and those of teams and keys workspace; of keys "
-		"also team, user, search (up to 256 bytes) and status (active, disabled, revoked or expired); of projects "
+		"also team, user, ids (up to 100), search (up to 256 bytes) and status (active, disabled, revoked or expired); of projects "
 		"kind (endpoints, mcp or http); of personal keys team and user.";
 	struct slice rest = ask->query, name, value;
 	bool keys = ask->kind == TENANT_KEY, personal = ask->kind == TENANT_PERSONAL_KEY, good = true;
@@ -284,6 +301,8 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 			query->status = value;
 		else if (slice_equal(name, SLICE("search")) && keys)
 			good = read_search(value, query->search);
+		else if (slice_equal(name, SLICE("ids")) && keys)
+			good = read_ids(value, query);
 		else if (slice_equal(name, SLICE("kind")) && ask->kind == TENANT_PROJECT)
 			query->project_kind = value;
 		else
@@ -295,6 +314,20 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 	return tenancy_refuse(ask, 400, SLICE("invalid_query"), param, "%s", expected);
 }
 
+/* They all come on one page, in the order asked. */
+static void list_by_ids(struct tenancy *tenancy, struct tenancy_ask *ask, struct list_query *query)
+{
+	query->limit = IDS_MAX;
+	while (query->ids.size) {
+		const void *key = bounds_item(
+			ask->actor.bounds, tenancy->config->tenants, TENANT_KEY, slice_cut(&query->ids, ','));
+
+		if (key && matches(tenancy, query, key))
+			query->items[query->count++] = key;
+	}
+	tenancy_print_answer(tenancy, ask, 200, print_list, query);
+}
+
 static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
 	struct list_query query = {.ask = ask, .kind = ask->kind, .limit = LIST_DEFAULT};
@@ -304,6 +337,10 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 	if (!read_query(ask, &query))
 		return;
+	if (query.ids.data) {
+		list_by_ids(tenancy, ask, &query);
+		return;
+	}
 	if (query.user[0] && ask->kind == TENANT_KEY)
 		walk = tenant_owned_keys(walk.index);
 	else if (query.user[0])

@@ -310,7 +310,7 @@ Money:
     GET /admin/budgets:
       id: listBudgets
       summary: Show each budget's current window
-      query: { cursor?: string }
+      query: { cursor?: string, keys?: string -- Up to 100 ids with commas between. It leaves out the other keys' own budgets. }
       answer: { data: [BudgetState], $with: Page }
     POST /admin/budgets/reset:
       id: resetBudget

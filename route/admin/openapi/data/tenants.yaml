@@ -5,7 +5,7 @@ Tenants:
     GET /admin/keys:
       id: listKeys
       summary: List keys
-      query: [Paging, { workspace?: string, team?: string, user?: string -- The id of the keys' owner., status?: KeyStatus, search?: string -- A part of the name or the owner's id; or the start of the id or the secret's prefix. }]
+      query: [Paging, { workspace?: string, team?: string, user?: string -- The id of the keys' owner., status?: KeyStatus, ids?: string -- Up to 100 with commas between. They come on one page., search?: string -- A part of the name or the owner's id; or the start of the id or the secret's prefix. }]
       answer: { object: =list, data: [Key], $with: Page }
     POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
     GET /admin/keys/{id}: { tagged: true, id: getKey, summary: Show a key, answer: Key }

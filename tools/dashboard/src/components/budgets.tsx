@@ -2,6 +2,7 @@
 import { change } from "../lib/api";
 import {
   type Budget,
+  type Counted,
   type Limit,
   type Spender,
   budgetId,
@@ -17,14 +18,16 @@ import {
   useBudgets,
 } from "../lib/budgets";
 import { percent } from "../lib/format";
+import { batched, useLoaded } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
 import type { Key, Stored } from "../lib/objects";
-import { type Refusal, refusingSince } from "../lib/refusals";
+import type { Refusal } from "../lib/refusals";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, governs, isDeclared, keyUrl, mayChange, teamUrl, titleOf } from "../lib/tenants";
 import { update } from "../lib/writes";
 import { FormOpener } from "./actions";
+import { RefusedSince } from "./last_use";
 import { Release } from "./release";
 import { type Column, actionsColumn, moneyColumn } from "./table";
 import { Badge, Bar, Money, Named } from "./values";
@@ -104,7 +107,7 @@ export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
   );
 }
 
-export const Used = ({ of, refuses }: { of: Budget; refuses: boolean }) => (
+export const Used = ({ of, refuses }: { of: Counted; refuses: boolean }) => (
   <div class="share">
     <Bar share={share(of)} tone={refuses ? "bad" : toneOfShare(share(of))} />
     {percent(share(of))}
@@ -144,18 +147,31 @@ export function resets(budget: Budget, name: string) {
   );
 }
 
-/** `keys` are those whose budgets can be raised from here. */
-export function budgetColumns(rows: Budget[], tenants: Tenants, keys: Key[], refusals: Refusal[]) {
-  const keysById = new Map(keys.map((key) => [key.id, key]));
+const findKey = batched<Key>("/admin/keys?ids=");
+
+function RaiseKey({ of }: { of: Budget }) {
+  const key = useLoaded(mayChange("key") ? of.id : null, findKey);
+  return (
+    <>
+      {(key.loading || key.error) && <small aria-busy={key.loading}>{key.error?.message}</small>}
+      <Raise limit={of} owner={key.data} spent={of.spent_usd} />
+    </>
+  );
+}
+
+export function budgetColumns(rows: Budget[], tenants: Tenants, refusals: Refusal[]) {
   const ownerOf = ({ scope, id, workspace }: Budget) =>
-    scope === "key" ? keysById.get(id) : scope === "team" ? tenants.team(id) : tenants.workspace(workspace);
+    scope === "team" ? tenants.team(id) : tenants.workspace(workspace);
+  const refused = Map.groupBy(refusals, ({ budget }) => budget && budgetId(budget));
   function state(budget: Budget) {
-    const times = refusals.flatMap((each) =>
-      each.budget && budgetId(each.budget) === budgetId(budget) ? each.sinceMs : [],
-    );
-    return times.length ? ({ tone: "bad", text: refusingSince(Math.min(...times)) } as const) : outlook(budget);
+    const [first, ...others] = refused.get(budgetId(budget)) ?? [];
+    if (!first) return outlook(budget);
+    const text = others.length ? `Refusing ${others.length + 1} keys` : <RefusedSince of={first} />;
+    return { tone: "bad", text } as const;
   }
-  const acts = (budget: Budget) => !cannotRaise(budget.scope, ownerOf(budget)) || resets(budget, "");
+  const raises = (budget: Budget) =>
+    budget.scope === "key" ? mayChange("key") : !cannotRaise(budget.scope, ownerOf(budget));
+  const acts = (budget: Budget) => raises(budget) || resets(budget, "");
   const columns: (Column<Budget> | false)[] = [
     {
       title: "Budget",
@@ -181,7 +197,11 @@ export function budgetColumns(rows: Budget[], tenants: Tenants, keys: Key[], ref
     rows.some(acts) &&
       actionsColumn((each) => (
         <>
-          <Raise limit={each} owner={ownerOf(each)} spent={each.spent_usd} />
+          {each.scope === "key" ? (
+            <RaiseKey of={each} />
+          ) : (
+            <Raise limit={each} owner={ownerOf(each)} spent={each.spent_usd} />
+          )}
           {resets(each, nameOfBudget(each, tenants))}
         </>
       )),

@@ -1,15 +1,16 @@
 // Making, handing over, listing and changing keys.
 import type { ComponentChildren } from "preact";
 import { change, refresh } from "../lib/api";
-import { binding, left, useBudgets } from "../lib/budgets";
+import { left } from "../lib/budgets";
 import type { Field } from "../lib/fields";
 import type { ListResource } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
 import type { Key } from "../lib/objects";
 import { shareUsed } from "../lib/people";
-import { type Refusal, type Refusals, refuserOf, refusingSince } from "../lib/refusals";
+import { type Refusal, type Refusals, refuserOf } from "../lib/refusals";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
+import { HINDRANCES, type Standing, useStandings } from "../lib/standing";
 import { type KeyForm, SCOPES, mayActForOwner, usualWorkspace } from "../lib/tenant_fields";
 import { type Tenants, boundTo, keyUrl, personUrl, teamUrl } from "../lib/tenants";
 import { rewrite } from "../lib/writes";
@@ -17,7 +18,7 @@ import { zoned, zonedMinute } from "../lib/zone";
 import { Action, FormOpener, More } from "./actions";
 import { Affected } from "./affected";
 import { Used } from "./budgets";
-import { LastUse } from "./last_use";
+import { LastUse, RefusedSince } from "./last_use";
 import { Failure } from "./layout";
 import { handOver } from "./new_secrets";
 import { Declared, Edit, boundsColumn, useMonthSpend } from "./objects";
@@ -146,15 +147,18 @@ export const Revoke = ({ name, path, children }: { name: string; path: string; c
   </FormOpener>
 );
 
-function Status({ of, refusal }: { of: Key; refusal?: Refusal }) {
-  if (!refusal) return <State of={of.status} />;
+function Status({ of, refusal, standing }: { of: Key; refusal?: Refusal; standing?: Standing }) {
+  const cause = refusal ? refuserOf(refusal) : HINDRANCES[standing?.refused ?? ""];
+  if (!cause) return <State of={of.status} />;
   return (
     <div class="refusing">
-      <Badge tone="bad">{refusingSince(refusal.sinceMs)}</Badge>
-      <small>{refuserOf(refusal)}</small>
+      <Badge tone="bad">{refusal ? <RefusedSince of={refusal} /> : "Refusing"}</Badge>
+      <small>{cause}</small>
     </div>
   );
 }
+
+const KEYS_DRAWN = 30;
 
 interface TableProps {
   list: ListResource<Key>;
@@ -167,10 +171,11 @@ interface TableProps {
 export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) {
   const spend = useMonthSpend("key");
   const { edit, rotate, toggle, revoke } = keyActions(form);
-  const budgets = useBudgets();
-  const refusalOf = ({ id }: Key) => refusals.rows.find(({ key }) => key.id === id);
-  const budgetOf = (key: Key) =>
-    refusalOf(key) ? refusalOf(key)?.budget : binding(budgets.rows, { ...key, key: key.id });
+  const standings = useStandings(list.rows);
+  // A person's budget refuses all calls of a key that they own.
+  const refused = new Map(refusals.all.flatMap((each) => (!each.person || each.key.user ? [[each.key.id, each]] : [])));
+  const refusalOf = ({ id }: Key) => refused.get(id);
+  const budgetOf = (key: Key) => (refusalOf(key) ? refusalOf(key)?.budget : standings.of(key)?.budget);
   function used(key: Key) {
     const budget = key.status === "revoked" ? undefined : budgetOf(key);
     const needed = refusalOf(key)?.needed;
@@ -180,7 +185,7 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
       </div>
     );
     if (!budget) return call ? <small>{call}</small> : null;
-    const whose = { key: "its own", team: "its team's" }[budget.scope] ?? `the ${budget.scope}'s`;
+    const whose = { key: "its own", team: "its team's", user: "its owner's" }[budget.scope] ?? `the ${budget.scope}'s`;
     return (
       <div class="named">
         <Used of={budget} refuses={!!refusalOf(key)?.budget} />
@@ -191,22 +196,24 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
       </div>
     );
   }
-  const place = ({ workspace, team, user, secret_prefix }: Key) => (
-    <>
-      {tenants.workspaceName(workspace)}
-      {team && [" · ", <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>]}
-      {user && [" · ", <a href={personUrl(workspace, user, team)}>{user}</a>]}
-      {secret_prefix && ` · ${secret_prefix}`}
-    </>
-  );
+  const place = ({ workspace, team, user, secret_prefix }: Key) =>
+    [
+      tenants.workspaces.rows.length > 1 && tenants.workspaceName(workspace),
+      team && <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>,
+      user && <a href={personUrl(workspace, user, team)}>{user}</a>,
+      secret_prefix,
+    ]
+      .filter(Boolean)
+      .map((part, at) => [at > 0 && " · ", part]);
   return (
     <>
       {spend.notice}
-      <Failure error={refusals.error ?? budgets.error} />
+      <Failure error={refusals.error ?? standings.error} />
       <ListTable<Key>
         label="Keys"
-        list={{ ...list, loading: [list, refusals, tenants, budgets].some((each) => each.loading) }}
+        list={{ ...list, loading: [list, refusals, tenants, standings].some((each) => each.loading) }}
         rowKey={({ id }) => id}
+        step={KEYS_DRAWN}
         empty={empty}
         columns={[
           {
@@ -216,8 +223,8 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
           },
           {
             title: "Status",
-            cell: (key) => <Status of={key} refusal={refusalOf(key)} />,
-            sortBy: (key) => (refusalOf(key) ? "" : key.status),
+            cell: (key) => <Status of={key} refusal={refusalOf(key)} standing={standings.of(key)} />,
+            sortBy: (key) => (refusalOf(key) || HINDRANCES[standings.of(key)?.refused ?? ""] ? "" : key.status),
           },
           boundsColumn,
           list.rows.some(used) && { title: "Used", cell: used, sortBy: (key) => shareUsed(budgetOf(key)) },

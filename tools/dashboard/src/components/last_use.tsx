@@ -1,28 +1,45 @@
-// When a key was last used. That takes a query for each key, so a row asks only once it is in sight.
+// When a key was last used, and since when it is refused. Each takes a query, so a row asks only once it is in sight.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { revision } from "../lib/api";
 import { NONE } from "../lib/format";
-import { useList } from "../lib/hooks";
+import { useList, useLoaded } from "../lib/hooks";
 import type { Receipt } from "../lib/objects";
+import { type Refusal, firstRefusalMs } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { shortTime } from "../lib/zone";
 import { ReceiptLink } from "./values";
 
-/** A refresh makes it false again for what is out of sight. */
-function useSeen() {
-  const ref = useRef<HTMLDivElement>(null);
-  const [seenAt, setSeenAt] = useState<number>();
-  const now = revision.value;
+/** `seen` is undefined until the browser has told. A refresh makes it false again for what is out of sight. */
+function useSeen<T extends Element>() {
+  const ref = useRef<T>(null);
+  const [told, setTold] = useState<{ at: number; seen: boolean }>();
+  const at = revision.value;
   useEffect(() => {
-    const observer = new IntersectionObserver((all) => all.some((each) => each.isIntersecting) && setSeenAt(now));
+    const observer = new IntersectionObserver((all) => {
+      const seen = all.some((each) => each.isIntersecting);
+      if (seen) observer.disconnect();
+      setTold({ at, seen });
+    });
     if (ref.current) observer.observe(ref.current);
     return () => observer.disconnect();
-  }, [now]);
-  return { ref, seen: seenAt === now };
+  }, [at]);
+  return { ref, seen: told?.at === at ? told.seen : undefined };
+}
+
+export function RefusedSince({ of }: { of: Refusal }) {
+  const { ref, seen } = useSeen<HTMLSpanElement>();
+  const path = seen ? withQuery("since", of.caller) : null;
+  const { data, error, loading } = useLoaded(path, (_, signal) => firstRefusalMs(of, signal));
+  return (
+    <span ref={ref} aria-busy={loading || seen === undefined} title={error?.message}>
+      {of.person ? "Refused" : "Refusing"}
+      {data !== undefined && ` since ${shortTime(data)}`}
+    </span>
+  );
 }
 
 export function LastUse({ id }: { id: string }) {
-  const { ref, seen } = useSeen();
+  const { ref, seen } = useSeen<HTMLDivElement>();
   const { rows, data, error, loading } = useList<Receipt>(
     seen ? withQuery("/admin/receipts", { key: id, limit: 1 }) : null,
     1,

@@ -15,13 +15,14 @@ import {
   tightest,
 } from "../lib/people";
 import { useRange } from "../lib/ranges";
-import { type Refusals, refusedSince } from "../lib/refusals";
+import type { Refusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, keyUrl } from "../lib/tenants";
 import { zoned, zonedMinute } from "../lib/zone";
 import { Used } from "./budgets";
 import { Revoke } from "./keys";
+import { RefusedSince } from "./last_use";
 import { Card, Failure, Notice } from "./layout";
 import { PersonLink, RaisePerson } from "./person_budget";
 import { ROWS_MAX } from "./spend";
@@ -31,6 +32,8 @@ import { Badge, Money, Named, State } from "./values";
 
 const usePersonalKeys = (workspace?: string, user?: string) =>
   useList<PersonalKey>(personalKeysPath(workspace, user), Infinity);
+
+const PEOPLE_DRAWN = 30;
 
 interface PeopleProps {
   subject: { workspace?: string; team?: string };
@@ -82,8 +85,14 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
 
   function status(person: Person) {
     const refusal = refused.get(idOf(person));
-    if (person.disabled) return <State of="disabled" />;
-    return refusal && <Badge tone="bad">{refusedSince(refusal)}</Badge>;
+    if (person.status === "disabled") return <State of="disabled" />;
+    return (
+      refusal && (
+        <Badge tone="bad">
+          <RefusedSince of={refusal} />
+        </Badge>
+      )
+    );
   }
 
   function raise(person: Person) {
@@ -109,6 +118,7 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
       <ListTable<Person>
         label="People"
         list={{ ...list, loading, data: list.data && { ...list.data, data } }}
+        step={PEOPLE_DRAWN}
         rowKey={idOf}
         empty="Nobody here. A request names its person by their sign-in, or as an end user of its workspace."
         columns={[

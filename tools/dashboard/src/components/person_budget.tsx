@@ -14,13 +14,14 @@ import {
   sourceOf,
   useProfile,
 } from "../lib/people";
-import { type Refusal, refusedSince } from "../lib/refusals";
+import type { Refusal } from "../lib/refusals";
 import { type Tenants, boundTo, personUrl, useTenants } from "../lib/tenants";
 import { update } from "../lib/writes";
 import { zonedMinute } from "../lib/zone";
 import { Opener } from "./actions";
 import { Used, WiderBudgets, resets } from "./budgets";
 import { Form } from "./form";
+import { RefusedSince } from "./last_use";
 import { Card, Loaded } from "./layout";
 import { Table, actionsColumn, moneyColumn } from "./table";
 import { Badge, Money, Named } from "./values";
@@ -157,7 +158,9 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
   const locked = windows.find((row) => isSetForAllTeams(person, row));
   const refuses = ({ window, match }: Window) => refusal?.window === window && refusal.match === match;
   const state = (row: Window) =>
-    refusal && refuses(row) ? ({ tone: "bad", text: refusedSince(refusal) } as const) : isCounted(row) && outlook(row);
+    refusal && refuses(row)
+      ? ({ tone: "bad", text: <RefusedSince of={refusal} /> } as const)
+      : isCounted(row) && outlook(row);
   const amountColumn = (title: string, name: "spent_usd" | "unaccounted_usd") =>
     moneyColumn<Window>(title, (row) => (isCounted(row) ? row[name] : null));
   const about = [

@@ -5,14 +5,18 @@ import { sentence } from "../lib/format";
 import { type Nusd, exactUsd, shortUsd } from "../lib/money";
 import type { Key, Receipt } from "../lib/objects";
 import { personId } from "../lib/people";
-import { type PersonRefusal, type Refusal, refusedSince, refuserOf } from "../lib/refusals";
+import { type PersonRefusal, type Refusal, refuserOf } from "../lib/refusals";
 import { may } from "../lib/session";
+import { HINDRANCES } from "../lib/standing";
 import { zonedMinute } from "../lib/zone";
 import { Raise, cannotRaise } from "./budgets";
+import { RefusedSince } from "./last_use";
 import { Card, type Tone } from "./layout";
 import { PersonLink, RaisePerson, cannotRaisePerson } from "./person_budget";
 import { Table, actionsColumn } from "./table";
 import { Badge, Money, ReceiptLink, Time } from "./values";
+
+export const REFUSED_SHOWN = 8;
 
 export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) =>
   of.person ? (
@@ -70,7 +74,7 @@ export function RefusalBanner({ of }: { of: Refusal }) {
   return (
     <Banner
       tone="bad"
-      title={refusedSince(of)}
+      title={<RefusedSince of={of} />}
       action={!(of.person && cannotRaisePerson(of.person, of)) && <RaiseRefuser of={of} primary />}
     >
       <Reason of={of} /> {of.person ? cannotRaisePerson(of.person, of) : cannotRaise(of.scope, of.owner)}{" "}
@@ -89,10 +93,18 @@ export function RefusedPeople({ rows }: { rows: PersonRefusal[] }) {
       <Table<PersonRefusal>
         label="Refused people"
         rows={rows}
+        step={REFUSED_SHOWN}
         rowKey={({ person }) => personId(person.workspace, person.id)}
         columns={[
           { title: "Person", cell: ({ person }) => <PersonLink of={person} /> },
-          { title: "Status", cell: (each) => <Badge tone="bad">{refusedSince(each)}</Badge> },
+          {
+            title: "Status",
+            cell: (each) => (
+              <Badge tone="bad">
+                <RefusedSince of={each} />
+              </Badge>
+            ),
+          },
           { title: "Reason", cell: (each) => <Reason of={each} /> },
           may("PATCH /admin/people/{id}") && actionsColumn((each) => <RaiseRefuser of={each} primary />),
         ]}
@@ -113,6 +125,16 @@ export function StatusBanner({ of: { status, expires_at, revoked_at } }: { of: K
   return title ? (
     <Banner tone={status === "revoked" ? "bad" : "warn"} title={title}>
       Its requests get 401, and leave no receipt. {remedy}
+    </Banner>
+  ) : null;
+}
+
+/** Takes the `refused` of a key's standing. */
+export function HindranceBanner({ of }: { of?: string | null }) {
+  const title = HINDRANCES[of ?? ""];
+  return title ? (
+    <Banner tone="bad" title={title}>
+      Its requests are refused until that changes.
     </Banner>
   ) : null;
 }

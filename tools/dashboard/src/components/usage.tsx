@@ -5,7 +5,7 @@ import { type Field, fieldText, labelOf } from "../lib/fields";
 import { NONE, compact, count, counted, percent, sentence, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { getPath } from "../lib/json";
-import type { Key, Receipt, Spend } from "../lib/objects";
+import type { Receipt, Spend } from "../lib/objects";
 import { useRange } from "../lib/ranges";
 import type { Refusal } from "../lib/refusals";
 import { type Query, pageUrl, withQuery } from "../lib/router";
@@ -195,12 +195,11 @@ interface CoveringProps {
   from: { loading: boolean; error?: Error; data?: unknown };
   rows: Budget[];
   tenants: Tenants;
-  keys?: Key[];
   refusals?: Refusal[];
   note?: string;
 }
 
-export function CoveringBudgets({ from, rows, tenants, keys = [], refusals = [], note = "" }: CoveringProps) {
+export function CoveringBudgets({ from, rows, tenants, refusals = [], note = "" }: CoveringProps) {
   const unseen =
     boundTo() === "team" ? " The workspace's and its tags' budgets apply too, but you cannot see them." : "";
   return (
@@ -213,7 +212,7 @@ export function CoveringBudgets({ from, rows, tenants, keys = [], refusals = [],
             rows={rows}
             rowKey={budgetId}
             empty="No budget here."
-            columns={budgetColumns(rows, tenants, keys, refusals)}
+            columns={budgetColumns(rows, tenants, refusals)}
           />
         )}
       </Loaded>

@@ -19,7 +19,7 @@ export interface Window {
   resets_at: string;
 }
 
-interface Counted {
+export interface Counted {
   limit_usd: Nusd;
   spent_usd: Nusd;
   reserved_usd: Nusd;
@@ -34,7 +34,10 @@ export const isCounted = <Row>(row: Row): row is Row & Counted => getPath(row, "
 export const kindOfBudget = (window: string) =>
   window === "per_request" ? "budget for one request" : `${window} budget`;
 
-export const useBudgets = () => useList<Budget>("/admin/budgets", Infinity);
+export const useAllBudgets = () => useList<Budget>("/admin/budgets", Infinity);
+
+/** Those that keys share, and the own ones of this key. */
+export const useBudgets = (key?: string | null) => useList<Budget>(`/admin/budgets?keys=${key ?? ""}`, Infinity);
 
 /** What a reset or a release names, and what tells rows apart. */
 export const rowOf = ({ scope, id, workspace, match, window }: Limit & { workspace: string }) => ({
@@ -72,7 +75,7 @@ export function knownZone(timeZone: string) {
 }
 
 export function endOf({ resets_at, time_zone }: Window) {
-  if (knownZone(time_zone) === "UTC") return day(resets_at);
+  if (time_zone === "UTC" || knownZone(time_zone) === "UTC") return day(resets_at);
   const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
   return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
 }
@@ -104,12 +107,6 @@ export function covering(budgets: Budget[], { workspace, team, key, tags }: Spen
     budgets.filter((each) => each.scope === scope && each.workspace === workspace && ids.some((id) => id === each.id)),
   );
 }
-
-/** The one of a key's budgets that has the least left, which is the first to refuse it. */
-export const binding = (budgets: Budget[], spender: Spender) =>
-  covering(budgets, spender)
-    .filter(({ match }) => !match)
-    .sort((a, b) => Number(left(a) - left(b)))[0];
 
 /** Names one limit in the settings of a key, a team or a workspace. `id` matters only for a tag. */
 export type Limit = Pick<Budget, "scope" | "id" | "match" | "window">;

@@ -97,6 +97,32 @@ export async function allOf<T>(path: string, signal?: AbortSignal, cursor?: stri
   return next_cursor ? data.concat(await allOf<T>(path, signal, next_cursor)) : data;
 }
 
+const IDS_A_REQUEST = 100;
+
+/** The rows of these ids. `path` ends in the parameter that takes them. */
+export async function byIds<T>(path: string, ids: string[], signal?: AbortSignal): Promise<T[]> {
+  const parts = Map.groupBy(new Set(ids), (_, at) => Math.floor(at / IDS_A_REQUEST));
+  return (await Promise.all([...parts.values()].map((part) => allOf<T>(path + part.join(), signal)))).flat();
+}
+
+/** Returns a loader of one row. The rows that one render lacks are asked for together. */
+export function batched<T extends { id: string }>(path: string) {
+  let next: { ids: string[]; rows: Promise<T[]> } | undefined;
+  function begin() {
+    const ids: string[] = [];
+    const rows = Promise.resolve().then(() => {
+      next = undefined;
+      return byIds<T>(path, ids);
+    });
+    return { ids, rows };
+  }
+  return async (id: string) => {
+    next ??= begin();
+    next.ids.push(id);
+    return (await next.rows).find((row) => row.id === id);
+  };
+}
+
 export interface ListResource<T> extends Resource<List<T>> {
   rows: T[];
   more?: () => void;

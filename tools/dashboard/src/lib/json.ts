@@ -20,7 +20,23 @@ function revive(this: JsonObject, name: string, value: unknown, context?: { sour
   return Math.abs(value) > Number.MAX_SAFE_INTEGER ? JSON.rawJSON(context.source) : value;
 }
 
-export const parseJson = (text: string): unknown => JSON.parse(text, revive);
+/** A double keeps 15 digits, so shorter numbers can be written out again. */
+const LONG_NUMBER = /\d[\d.]{15}/;
+
+function reviveShort(holder: JsonObject) {
+  for (const name in holder) {
+    const value = holder[name];
+    if (typeof value === "object" && value) reviveShort(value as JsonObject);
+    if (typeof value !== "number") continue;
+    const isTiny = value !== 0 && Math.abs(value) < 1e-6 && Number(value.toFixed(9)) === value; // String() would give an exponent
+    holder[name] = revive.call(holder, name, value, { source: isTiny ? value.toFixed(9) : String(value) });
+  }
+  return holder;
+}
+
+/** A reviver makes JSON.parse several times slower, so only a text that needs the digits gets one. */
+export const parseJson = (text: string): unknown =>
+  LONG_NUMBER.test(text) ? JSON.parse(text, revive) : reviveShort({ "": JSON.parse(text) })[""];
 
 export const printJson = (value: unknown, indent = 0): string =>
   JSON.stringify(

@@ -13,7 +13,7 @@ import { type Query, navigate, param, urlWith, withQuery } from "./router";
 const OPEN_CHARACTERS = 12;
 /** A search shows its result once it has this many keys, or has seen all. */
 const FOUND_ROWS = 20;
-const PAGE_ROWS = 500;
+const PAGE_ROWS = 200;
 
 export interface Secret {
   kind: "key" | "personal_key" | "admin_token";

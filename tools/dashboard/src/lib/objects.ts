@@ -226,9 +226,9 @@ export const LIMIT_FIELDS: Field[] = [
 
 export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
 
-/** Offers up to a thousand keys as a list, and more through a search. */
+/** Offers up to a hundred keys as a list, and more through a search. */
 export function useKeys() {
-  const { rows, more, error } = useList<Key>("/admin/keys?limit=1000");
+  const { rows, more, error } = useList<Key>("/admin/keys");
   const picker = (keys: Key[]): KeyPicker => ({
     kind: error ? "text" : more ? "key" : "select",
     choices: keys.map((key): Choice => [key.id, key.name]),

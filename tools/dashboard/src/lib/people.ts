@@ -26,6 +26,7 @@ export interface Who {
 type Source = "own" | "own_in_team" | "team" | "workspace";
 
 export interface Person extends Who, OwnSettings {
+  status: "active" | "disabled"; // wherever that was set
   last_seen: string | null;
   in_force: { field: string; value: Nusd | number; source: Source }[];
   windows: Window[];
@@ -53,6 +54,7 @@ export const nameOfPerson = ({ name, id }: Who) => name ?? id;
 /** Somebody who has neither receipts nor settings. */
 export const newcomer = (who: Who): Person => ({
   ...who,
+  status: "active",
   ...{ budget: null, limits: null, until: null, disabled: false, last_seen: null, in_force: [], windows: [] },
 });
 
@@ -82,8 +84,7 @@ export async function loadProfile(who: Who, tenants: Lookup, signal: AbortSignal
   const team = known?.workspace === who.workspace ? known.id : null;
   const inTeam = team ? await find(who, team, signal) : undefined;
   const own = boundTo() === "team" ? undefined : anywhere;
-  const disabled = anywhere.disabled || !!inTeam?.disabled;
-  return { ...(inTeam ?? anywhere), name: anywhere.name, team, disabled, own, inTeam };
+  return { ...(inTeam ?? anywhere), name: anywhere.name, team, own, inTeam };
 }
 
 export const useProfile = (who: Who, tenants: Lookup) =>
@@ -121,7 +122,7 @@ export function sourceOf(person: Person, { window, match }: Pick<Window, "window
   return source && texts[source];
 }
 
-export const shareUsed = (window?: Window) => (window && isCounted(window) ? share(window) : -1);
+export const shareUsed = (window?: object | null) => (window && isCounted(window) ? share(window) : -1);
 
 /** The window that is nearest to its limit. */
 export const tightest = ({ windows }: Person) => windows.toSorted((a, b) => shareUsed(b) - shareUsed(a))[0];

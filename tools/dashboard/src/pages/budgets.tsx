@@ -2,17 +2,16 @@ import { FormOpener } from "../components/actions";
 import { budgetColumns } from "../components/budgets";
 import { SilentMembers } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
+import { RefusedSince } from "../components/last_use";
 import { Card, Failure, Page } from "../components/layout";
 import { Declared, Edit, boundsColumn } from "../components/objects";
-import { RaiseRefuser, Reason, RefusedPeople } from "../components/refusal";
+import { REFUSED_SHOWN, RaiseRefuser, Reason, RefusedPeople } from "../components/refusal";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Badge } from "../components/values";
 import { change, download } from "../lib/api";
-import { type Budget, budgetId, share, useBudgets } from "../lib/budgets";
+import { type Budget, budgetId, share, useAllBudgets } from "../lib/budgets";
 import type { Field } from "../lib/fields";
-import { useList } from "../lib/hooks";
-import type { Key } from "../lib/objects";
-import { type Refusal, refusingSince, useRefusals } from "../lib/refusals";
+import { type Refusal, useRefusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { END_USER_FIELDS, TAG_BUDGETS_FIELD, usualWorkspace, workspaceField } from "../lib/tenant_fields";
@@ -111,10 +110,18 @@ function RefusedKeys({ rows }: { rows: Refusal[] }) {
       <Table<Refusal>
         label="Refused keys"
         rows={rows}
+        step={REFUSED_SHOWN}
         rowKey={({ key }) => key.id}
         columns={[
           { title: "Key", cell: ({ key }) => <a href={keyUrl(key.id)}>{key.name}</a> },
-          { title: "Status", cell: ({ sinceMs }) => <Badge tone="bad">{refusingSince(sinceMs)}</Badge> },
+          {
+            title: "Status",
+            cell: (each) => (
+              <Badge tone="bad">
+                <RefusedSince of={each} />
+              </Badge>
+            ),
+          },
           { title: "Reason", cell: (each) => <Reason of={each} /> },
           may("PATCH /admin/keys/{id}") && actionsColumn((each) => <RaiseRefuser of={each} primary />),
         ]}
@@ -162,12 +169,13 @@ function UsersAndTags({ tenants }: { tenants: Tenants }) {
 }
 
 export function Budgets() {
-  const [budgets, refusals, tenants] = [useBudgets(), useRefusals(), useTenants()];
-  const keys = useList<Key>(mayChange("key") ? "/admin/keys?limit=1000" : null, 1000);
+  const [budgets, refusals, tenants] = [useAllBudgets(), useRefusals(), useTenants()];
   const refusing = new Set(refusals.rows.flatMap(({ budget }) => (budget ? budgetId(budget) : [])));
-  const refuses = (budget: Budget) => Number(refusing.has(budgetId(budget)));
-  const data = budgets.rows.toSorted((a, b) => refuses(b) - refuses(a) || share(b) - share(a));
-  const loading = budgets.loading || refusals.loading || tenants.loading || keys.loading;
+  const data = budgets.rows
+    .map((budget) => ({ budget, refuses: Number(refusing.has(budgetId(budget))), used: share(budget) }))
+    .sort((a, b) => b.refuses - a.refuses || b.used - a.used)
+    .map(({ budget }) => budget);
+  const loading = budgets.loading || refusals.loading || tenants.loading;
   const teamName = ({ scope, id }: Budget) => (scope === "team" ? tenants.teamName(id) : "");
   return (
     <Page
@@ -206,7 +214,7 @@ export function Budgets() {
             )
           }
           empty="No budget here."
-          columns={budgetColumns(budgets.rows, tenants, keys.rows, refusals.rows)}
+          columns={budgetColumns(budgets.rows, tenants, refusals.rows)}
         />
       </Card>
       <UsersAndTags tenants={tenants} />

@@ -2,7 +2,14 @@
 import { EndReplaced, keyActions, replacedUntil } from "../components/keys";
 import { Failure, Page } from "../components/layout";
 import { Missing } from "../components/objects";
-import { Banner, LastRefusal, RefusalBanner, RefusedPeople, StatusBanner } from "../components/refusal";
+import {
+  Banner,
+  HindranceBanner,
+  LastRefusal,
+  RefusalBanner,
+  RefusedPeople,
+  StatusBanner,
+} from "../components/refusal";
 import { Clients, CoveringBudgets, SettingsCard, Usage, useNewest } from "../components/usage";
 import { Time } from "../components/values";
 import { covering, useBudgets } from "../lib/budgets";
@@ -10,6 +17,7 @@ import { useList } from "../lib/hooks";
 import type { Key } from "../lib/objects";
 import { useRefusals } from "../lib/refusals";
 import { param, withQuery } from "../lib/router";
+import { useStandings } from "../lib/standing";
 import { useKeyForm } from "../lib/tenant_fields";
 import { personUrl, teamUrl, useTenants } from "../lib/tenants";
 import { zonedMinute } from "../lib/zone";
@@ -20,8 +28,9 @@ function Details({ of: key }: { of: Key }) {
   const form = useKeyForm(tenants);
   const { edit, rotate, toggle, revoke } = keyActions(form);
   const until = replacedUntil(key);
-  const [budgets, refusals, newest] = [useBudgets(), useRefusals(subject), useNewest(subject)];
+  const [budgets, refusals, newest] = [useBudgets(key.id), useRefusals(subject), useNewest(subject)];
   const [refusal] = refusals.rows;
+  const standings = useStandings([key]);
   const team = key.team && <a href={teamUrl(key.workspace, key.team)}>{tenants.teamName(key.team)}</a>;
   const workspace = tenants.workspaceName(key.workspace);
   // A request that a budget refused is old news once that budget has room.
@@ -46,8 +55,8 @@ function Details({ of: key }: { of: Key }) {
         </>
       }
     >
-      <div class="stack" aria-busy={refusals.loading}>
-        <Failure error={refusals.error} />
+      <div class="stack" aria-busy={refusals.loading || standings.loading}>
+        <Failure error={refusals.error ?? standings.error} />
         <StatusBanner of={key} />
         {until && (
           <Banner
@@ -58,7 +67,11 @@ function Details({ of: key }: { of: Key }) {
             End it now if it may have leaked, or once nothing uses it.
           </Banner>
         )}
-        {refusal && <RefusalBanner of={refusal} />}
+        {refusal ? (
+          <RefusalBanner of={refusal} />
+        ) : (
+          !refusals.loading && <HindranceBanner of={standings.of(key)?.refused} />
+        )}
         {isNews && <LastRefusal of={newest.receipt} />}
       </div>
       <RefusedPeople rows={refusals.people} />
@@ -67,7 +80,6 @@ function Details({ of: key }: { of: Key }) {
           from={budgets}
           rows={covering(budgets.rows, { ...key, key: key.id })}
           tenants={tenants}
-          keys={[key]}
           refusals={refusals.rows}
         />
       </Usage>
@@ -88,8 +100,8 @@ function Details({ of: key }: { of: Key }) {
 
 export function KeyPage() {
   const id = param("id");
-  // A search finds nothing where asking for the key itself would be refused.
-  const found = useList<Key>(id ? withQuery("/admin/keys", { search: id }) : null);
+  // A list finds nothing where asking for the key itself would be refused.
+  const found = useList<Key>(id ? withQuery("/admin/keys", { ids: id }) : null);
   const key = found.rows.find((each) => each.id === id);
   return key ? <Details key={id} of={key} /> : <Missing kind="key" from={found} />;
 }

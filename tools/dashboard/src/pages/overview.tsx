@@ -16,7 +16,7 @@ import { Table } from "../components/table";
 import { shareColumn } from "../components/usage";
 import { Money } from "../components/values";
 import { refresh, revision } from "../lib/api";
-import { useBudgets } from "../lib/budgets";
+import { useAllBudgets } from "../lib/budgets";
 import { DAY_MS, count, day, iso, percent } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { monthClockMs } from "../lib/ranges";
@@ -24,10 +24,11 @@ import { pageUrl, param, setParams, withQuery } from "../lib/router";
 import { may, me } from "../lib/session";
 import { boundTo, useTenants } from "../lib/tenants";
 import { fromClock, inUtc, toClock, zoneWords } from "../lib/zone";
-import { type Deployments, Outages, useDeployments } from "./overview_outages";
+import { DeadReferences, type Deployments, Outages, useDeployments } from "./overview_outages";
 import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf, widestBudget } from "./overview_troubles";
 
 const SPENDERS_SHOWN = 5;
+const SPENDERS_ASKED = 50;
 const PERIODS = { week: "This week", month: "This month" };
 const SPENDERS = {
   team: { title: "Teams", empty: "No team has spent anything." },
@@ -50,8 +51,8 @@ function useStarts() {
 }
 
 /** The receipts of a node that is down are out of reach, so the daily totals then stand in. */
-function useSpend(by: string, since: string, { then = "", totalsBy = by }) {
-  const receipts = useGet<Breakdown>(withQuery(BREAKDOWN, { by, then, since }));
+function useSpend(by: string, since: string, { then = "", totalsBy = by, limit = 0 }) {
+  const receipts = useGet<Breakdown>(withQuery(BREAKDOWN, { by, then, since, limit }));
   const absent = receipts.data?.unanswered ?? [];
   const totals = useDailyTotals(absent.length > 0, totalsBy, since, then);
   return absent.length && !totals.error ? { ...totals, absent } : { ...receipts, absent: [] };
@@ -61,7 +62,7 @@ function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: str
   const { title, empty } = SPENDERS[by];
   // A person's page needs their workspace. Each workspace may also have a row without a name.
   const then = by === "user" ? "workspace" : undefined;
-  const breakdown = useSpend(by, since, { then });
+  const breakdown = useSpend(by, since, { then, limit: SPENDERS_ASKED });
   const all = (
     <a href={pageUrl("cost", { by, then, since })} aria-label={`All ${title.toLowerCase()}`}>
       All
@@ -120,7 +121,7 @@ function Month({
 }: Breakdown & { daily: boolean; starts: ReturnType<typeof useStarts>; deployments: Deployments }) {
   const groups = useGroups();
   const recent = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "error_code", since: starts.lastDay }));
-  const [budgets, tenants] = [useBudgets(), useTenants()];
+  const [budgets, tenants] = [useAllBudgets(), useTenants()];
   const { failed, refused } = failuresOf(recent.data?.data ?? []);
   const range = { range: starts.monthName };
   const by = data.length > 1 ? "team" : "key";
@@ -225,6 +226,7 @@ export function Overview() {
       }
     >
       <Outages from={deployments} />
+      <DeadReferences />
       {month.absent.length > 0 && (
         <Notice>
           Spend is counted by the days of UTC for now, and includes the last totals that came from{" "}

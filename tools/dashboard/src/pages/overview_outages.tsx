@@ -1,4 +1,4 @@
-// The top of the overview: which providers are down, and which credentials are rejected.
+// The top of the overview: which providers are down, which credentials are rejected, and which settings name what is gone.
 import { ProviderWords } from "../components/cause";
 import { Failure } from "../components/layout";
 import { Banner } from "../components/refusal";
@@ -12,6 +12,7 @@ import { may } from "../lib/session";
 import { shortTime } from "../lib/zone";
 
 const PAUSE_MS = 10_000;
+const DEAD_SHOWN = 5;
 
 export type Deployments = Resource<List<Deployment>>;
 
@@ -55,6 +56,28 @@ export function Outages({ from }: { from: Deployments }) {
       {[...new Set(out.map(subjectOf))].map((subject) => (
         <Outage key={subject} subject={subject} rows={out.filter((each) => subjectOf(each) === subject)} />
       ))}
+    </div>
+  );
+}
+
+interface DeadReference extends Record<"kind" | "id" | "field" | "target" | "missing", string> {
+  name: string | null;
+}
+
+export function DeadReferences() {
+  const status = useGet<{ dead_references?: DeadReference[] }>("/admin/status");
+  const dead = status.data?.dead_references ?? [];
+  const sentence = ({ kind, id, name, field, target, missing }: DeadReference) =>
+    `The ${kind} ${kind === "project" && name ? `${id}/${name}` : (name ?? id)} has the ${target} ${missing} in ${field}. `;
+  return (
+    <div class="stack outages" aria-busy={status.loading}>
+      {dead.length > 0 && (
+        <Banner tone="warn" title="Settings name something that is gone">
+          {dead.slice(0, DEAD_SHOWN).map(sentence)}
+          {dead.length > DEAD_SHOWN && `The command tollgate status lists ${dead.length - DEAD_SHOWN} more. `}
+          Calls that depend on them may fail until you change them.
+        </Banner>
+      )}
     </div>
   );
 }

@@ -1,5 +1,6 @@
 // The overview's cards on what needs attention. Each row leads to its cause.
 import { type Groups, Link } from "../components/groups";
+import { RefusedSince } from "../components/last_use";
 import { Card, Loaded } from "../components/layout";
 import { PersonLink } from "../components/person_budget";
 import { BREAKDOWN, type Breakdown, type Row } from "../components/spend";
@@ -11,7 +12,7 @@ import { type ListResource, type Resource, useGet, useList } from "../lib/hooks"
 import type { Deployment, Receipt } from "../lib/objects";
 import { healthOf, isOut, providerOf, servedElsewhere } from "../lib/outages";
 import { type Person, personId, tightest } from "../lib/people";
-import { type Refusal, refusedSince, refuserOf, useRefusals } from "../lib/refusals";
+import { type Refusal, refuserOf, useRefusals } from "../lib/refusals";
 import { pageUrl, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, keyUrl, teamUrl, useTenants } from "../lib/tenants";
@@ -25,7 +26,9 @@ function Refused({ of }: { of: Refusal }) {
   return (
     <li>
       <Named name={name} detail={`${refuserOf(of)} has too little left.`} />
-      <Badge tone="bad">{refusedSince(of)}</Badge>
+      <Badge tone="bad">
+        <RefusedSince of={of} />
+      </Badge>
     </li>
   );
 }
@@ -63,7 +66,7 @@ function RiskyBudget({ of, refuses, tenants }: { of: Budget; refuses: boolean; t
 /** The person's row, if their budget is nearly spent. */
 function riskyPerson(person: Person) {
   const row = tightest(person);
-  if (!row || !isCounted(row) || share(row) < NEARLY_SPENT || person.disabled) return [];
+  if (!row || !isCounted(row) || share(row) < NEARLY_SPENT || person.status === "disabled") return [];
   const detail = (
     <>
       <Money of={row.spent_usd} /> of the person's {row.window} <Money of={row.limit_usd} />
@@ -108,9 +111,13 @@ export function BudgetsAtRisk({ budgets }: { budgets: ListResource<Budget> }) {
   const risky = budgets.rows
     .filter((budget) => (endsEarly(budget) || share(budget) >= NEARLY_SPENT) && !refusesItsKey(budget))
     .sort((a, b) => share(b) - share(a));
+  // A few refused keys must not hide that a whole team is about to be.
+  const marks = [...refusals.rows, ...refusals.people].map((each) => <Refused of={each} />);
+  const first = Math.max(RISKS_SHOWN / 2, RISKS_SHOWN - risky.length);
   const items = [
-    ...[...refusals.rows, ...refusals.people].map((each) => <Refused of={each} />),
+    ...marks.slice(0, first),
     ...risky.map((each) => <RiskyBudget of={each} refuses={refuses(each)} tenants={tenants} />),
+    ...marks.slice(first),
     ...riskyPeople,
   ];
   const all = items.length > RISKS_SHOWN ? `${count(items.length - RISKS_SHOWN)} more` : "All budgets";

@@ -97,10 +97,11 @@ function Own({ person, of, team, tenants }: { person: Profile; of: OwnSettings; 
 function Details({ person, tenants, loading }: { person: Profile; tenants: Tenants; loading: boolean }) {
   const { workspace, id, team, own, inTeam } = person;
   const subject = { workspace, user: id };
-  const [newest, shared, refusals] = [useNewest(subject), useBudgets(), useRefusals(subject)];
+  const [newest, refusals] = [useNewest(subject), useRefusals(subject)];
   const others = useOtherIds(person);
   const [refusal] = refusals.people;
   const { error, key_id } = newest.receipt ?? {};
+  const shared = useBudgets(key_id);
   // Their own budget and their being disabled have banners that end when the cause does.
   const isNews = error?.code !== "user_disabled" && !(error?.code === "budget_exceeded" && error.scope === "user");
   const ofTeam = team && <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>;
@@ -118,7 +119,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
       <div class="stack" aria-busy={loading || refusals.loading || others.loading}>
         <Failure error={refusals.error ?? others.error} />
         {others.data?.map(otherId)}
-        {person.disabled && (
+        {person.status === "disabled" && (
           <Banner tone="warn" title={`This person is disabled${own?.disabled ? "" : " in their team"}`}>
             Their requests get 403. They work again once that is changed in the settings below.
           </Banner>

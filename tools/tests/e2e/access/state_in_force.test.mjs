@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, furnish, must, openAlone, openTogether, tokenOf } from "../support/bounds_world.mjs";
-import { chat } from "../support/harness.mjs";
+import { MASTER_KEY, chat } from "../support/harness.mjs";
 
 const get = (node, path) => must(admin(node, "GET", `/admin/${path}`));
 const send = (node, method, path, body) => must(admin(node, method, `/admin/${path}`, body));
@@ -21,6 +21,7 @@ const FILTERS = {
     ...ofPlace,
     user: (row) => row.user,
     status: (row) => row.status,
+    ids: (row) => row.id,
     search: (row) => [row.name, row.id, row.secret_prefix],
   },
   "personal-keys": { ...ofPlace, user: (row) => row.user },
@@ -33,7 +34,19 @@ const FILTERS = {
 };
 const NO_FILTERS = ["limit", "cursor", "order", "format", "node", "source", "since", "until"];
 
-const people = {
+const everywhere = {
+  async "a provider that is disabled at one node gets no call from another"(world) {
+    const [first, last] = [world.nodes[0], world.nodes.at(-1)];
+    const key = await send(first, "POST", "keys", { name: "k", workspace: "ours" });
+    for (const [verb, status] of [
+      ["disable", 503],
+      ["enable", 200],
+    ]) {
+      await send(first, "POST", `deployments/${verb}`, { deployment: "mock" });
+      assert.equal((await use(last, key)).status, status);
+    }
+  },
+
   async "an admin who only made a key is listed, and a member whom a lead offboarded is disabled"(world) {
     const [first, last] = [world.nodes[0], world.nodes.at(-1)];
     const token = await world.issuer.token({ sub: "maker", groups: ["platform"] });
@@ -53,7 +66,7 @@ const people = {
 };
 
 const tests = {
-  ...people,
+  ...everywhere,
 
   async "each filter of each list finds a row by what the row shows"(world) {
     const { project } = await furnish(world, "red");
@@ -103,6 +116,25 @@ const tests = {
     }
   },
 
+  async "keys and their budgets are found by ids, within the admin's bounds"(world) {
+    const make = async (team) =>
+      (await send(world, "POST", "keys", { name: "k", workspace: "ours", team, budget: { daily_usd: 5 } })).id;
+    const [red, other, loose] = [await make("red"), await make("red"), await make()];
+    const lead = await tokenOf(world, { teams: ["red"] });
+    const found = async (token, path) =>
+      (await must(ask(world, token, "GET", `/admin/${path}`))).data
+        .filter(({ scope = "key" }) => scope === "key")
+        .map(({ id }) => id);
+    for (const path of ["keys?ids=", "budgets?keys="]) {
+      const both = path + encodeURIComponent([loose, "vk_none", red].join());
+      assert.deepEqual([await found(MASTER_KEY, both), await found(lead, both)], [[loose, red], [red]]);
+      assert.deepEqual(await found(MASTER_KEY, path), []);
+      assert.equal((await admin(world, "GET", `/admin/${path}${Array(101).fill(other)}`)).status, 400);
+    }
+    const shared = (await get(world, "budgets")).data.filter(({ scope }) => scope !== "key");
+    assert.deepEqual((await get(world, "budgets?keys=")).data, shared);
+  },
+
   async "what if finds no difference in the calls of an endpoint that is gone"(world) {
     await send(world, "POST", "projects", { id: "brief", workspace: "ours", endpoints: [{ slug: "e", model: "m" }] });
     const key = await send(world, "POST", "keys", { name: "k", workspace: "ours" });
@@ -116,9 +148,25 @@ const tests = {
     const report = await send(world, "POST", "what-if", { since });
     assert.deepEqual(report.differences, []);
   },
+
+  async "what if finds no difference in the calls of a key or a team that has left the file"(world) {
+    const secret = "secret-of-a-brief-key-0123456789";
+    const edit = async (...changes) =>
+      send(world, "PATCH", "config?force=true", { version: (await get(world, "config")).version, changes });
+    await edit(
+      { op: "add", path: ["teams"], value: { id: "brief", workspace: "ours" } },
+      { op: "add", path: ["keys"], value: { name: "brief", secret, workspace: "ours" } },
+    );
+    const member = await send(world, "POST", "keys", { name: "k", workspace: "ours", team: "brief" }),
+      since = new Date().toISOString();
+    for (const key of [{ secret }, member])
+      assert.equal((await receiptOf(world, (await use(world, key)).id)).status, 200);
+    await edit({ op: "remove", path: ["teams", "id=brief"] }, { op: "remove", path: ["keys", "name=brief"] });
+    assert.deepEqual((await send(world, "POST", "what-if", { since })).differences, []);
+  },
 };
 
 export const suites = [
   { name: "state in force", open: openAlone, tests },
-  { name: "state in force in a cluster", open: openTogether, tests: people },
+  { name: "state in force in a cluster", open: openTogether, tests: everywhere },
 ];

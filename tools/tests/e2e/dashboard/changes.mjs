@@ -193,6 +193,12 @@ export const changes = {
     await tab.click("New endpoint");
     await tab.submit({ "Name in the path": "describe", Model: "north/small" }, "Next");
     await tab.submit({ "System prompt": "Be brief.", "User template": "Describe {{input.item}}" }, "Next");
+    await tab.press("Escape");
+    await tab.click("New endpoint");
+    assert.equal(await tab.field("Name in the path").inputValue(), "describe");
+    await tab.click("Next");
+    assert.equal(await tab.field("System prompt").inputValue(), "Be brief.");
+    await tab.click("Next");
     await tab.submit({ "Input schema": "{" }, "Next");
     await tab.sees("Input schema: ");
     await tab.submit({ "Input schema": '{"type":"object","required":["item"]}' }, "Next");

@@ -263,6 +263,24 @@ const tests = {
     await tab.inspect("keys-binding");
   },
 
+  async "a key that has not called yet shows why it would be refused, and People who is disabled in a team"(
+    tab,
+    world,
+  ) {
+    await admin(world, "POST", "teams", { id: "broke", budget: { monthly_usd: 0 } });
+    await admin(world, "POST", "keys", { name: "penniless", team: "broke" });
+    const owned = await admin(world, "POST", "keys", { name: "left behind", team: "web", user: "gone" });
+    await admin(world, "PATCH", "people/gone?team=web", { disabled: true });
+    assert.equal((await say(world, "south/chat", { key: owned.secret })).status, 403);
+    await tab.open("keys");
+    assert.match(await tab.row("penniless").textContent(), /RefusingA budget is spent/);
+    assert.match(await tab.row("left behind").textContent(), /RefusingIts owner is disabled/);
+    await tab.open(`key?id=${owned.id}`, null);
+    await tab.sees("Its owner is disabled");
+    await tab.go("People");
+    assert.equal((await tab.table("People")).find(({ Person }) => Person.startsWith("gone")).Status, "disabled");
+  },
+
   async "a deposit takes a key's mark away, and the ledger shows usage as a day"(tab, world) {
     const { secret } = await admin(world, "POST", "keys", { name: "prepaid", workspace: "lab" });
     assert.equal((await say(world, "resold", { key: secret })).status, 402);
@@ -343,6 +361,9 @@ const tests = {
     await tab.inspect("in-use");
     await tab.click("Remove anyway");
     assert.equal((await say(world, "used")).status, 404);
+    await tab.go("Overview");
+    await tab.sees("The project shop/greet has the model used in endpoints.model.");
+    await tab.inspect("overview-dead");
     await tab.go("Workspaces");
     await tab.click("Delete", tab.row("busy"));
     await tab.click("Delete");

@@ -191,6 +191,7 @@ const tests = {
     for (const { name, refuser, since } of keys)
       assert.equal(rows.find((row) => row.Key.startsWith(name)).Status.replace(since, ""), refuser);
     await tab.inspect("keys-refused");
+    await tab.page.setViewportSize({ width: 1280, height: 2400 }); // Only a row in sight asks since when.
     await tab.go("Budgets");
     assert.equal((await tab.table("Budgets")).filter((row) => row.Outlook.startsWith("Refusing since")).length, 6);
     await tab.inspect("budgets-refused");
