@@ -36,7 +36,7 @@ function reviveShort(holder: JsonObject) {
 
 /** A reviver makes JSON.parse several times slower, so only a text that needs the digits gets one. */
 export const parseJson = (text: string): unknown =>
-  LONG_NUMBER.test(text) ? JSON.parse(text, revive) : reviveShort({ "": JSON.parse(text) })[""];
+  LONG_NUMBER.test(text) ? JSON.parse(text, revive) : reviveShort({ "": JSON.parse(text) as unknown })[""];
 
 export const printJson = (value: unknown, indent = 0): string =>
   JSON.stringify(
