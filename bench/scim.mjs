@@ -2,6 +2,7 @@
 //
 // usage: node scim.mjs BUILD [USERS=5000] [NODES=1]
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import http from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { send } from "../tools/tests/e2e/support/client.mjs";
@@ -35,10 +36,17 @@ const call = {
   body: JSON.stringify(chat("m", { max_tokens: 5 })),
 };
 
+// Of the first node, in all its threads.
+function processorS() {
+  const [userTicks, systemTicks] = fs.readFileSync(`/proc/${node.gateway.child.pid}/stat`, "utf8").split(" ").slice(13);
+  return (Number(userTicks) + Number(systemTicks)) / 100;
+}
+
 // Calls for as long as `work` lasts, and prints how long both took.
 async function beside(name, work) {
   const began = performance.now(),
     tookMs = [];
+  const usedS = processorS();
   let seconds;
   const working = work().finally(() => (seconds = (performance.now() - began) / 1000));
   while (seconds === undefined) {
@@ -49,7 +57,9 @@ async function beside(name, work) {
   }
   await working;
   const at = (share) => tookMs.toSorted((a, b) => a - b)[Math.floor(share * (tookMs.length - 1))].toFixed(1);
-  console.log(`${name}: ${seconds.toFixed(1)} s; ${tookMs.length} calls, median ${at(0.5)} ms, p99 ${at(0.99)} ms`);
+  console.log(
+    `${name}: ${seconds.toFixed(1)} s, processor ${(processorS() - usedS).toFixed(1)} s; ${tookMs.length} calls, median ${at(0.5)} ms, p99 ${at(0.99)} ms`,
+  );
   return seconds;
 }
 
@@ -63,6 +73,7 @@ async function synchronise(from, to) {
 
 try {
   let seconds = 0;
+  await create(node, { userName: "leaver", active: false }); // so that each call is checked
   await beside("warm-up", () => sleep(QUIET_MS / 4));
   await beside("before", () => sleep(QUIET_MS));
   for (let step = 0; step < STEPS; step++) {
@@ -70,7 +81,7 @@ try {
     seconds += await beside(`users ${from + 1} to ${to}`, () => synchronise(from, to));
   }
   await beside("afterwards", () => sleep(QUIET_MS));
-  assert.equal((await expect(200, scim(node, "GET", "Users?count=0"))).totalResults, Number(users));
+  assert.equal((await expect(200, scim(node, "GET", "Users?count=0"))).totalResults, Number(users) + 1);
   console.log(`${users} users in ${seconds.toFixed(1)} s`);
   assert.ok(seconds < (BOUND_S * users) / 5000, "5,000 users take under a minute");
 } finally {

@@ -178,7 +178,7 @@ const tests = {
       assert.deepEqual([await scim(first), await scim(second)], statuses);
     }
     await caller();
-    await tab.open("sign-in-settings");
+    await tab.page.reload();
     for (const text of ["On, by externalId", "SCIM cannot offboard 1 of those"]) await tab.sees(text);
     const shown = [await admin(world, "GET", "config"), await admin(world, "GET", "audit"), await tab.page.content()];
     assert.doesNotMatch(JSON.stringify(shown) + fs.readFileSync(shown[0].path, "utf8"), /scim-token/);

@@ -7,6 +7,7 @@ import { openCluster } from "../support/cluster_world.mjs";
 import { basicsOf, yamlOf } from "../support/gateway.mjs";
 import { chat, run, until } from "../support/harness.mjs";
 import { startIssuer } from "../support/issuers.mjs";
+import { SCIM_TOKEN, create } from "../support/scim.mjs";
 
 const DECLARED_SECRET = "declared-key-for-tests-0123456789";
 const LATER = { list: [1, 'a "quoted" text'], none: null };
@@ -23,7 +24,10 @@ const configOf = (node, issuer) =>
     models: [{ id: "m", provider: "mock", upstream_model: "mock", price: { input: 3, output: 7 } }],
     workspaces: [{ id: "default", users: { header: "x-user" } }],
     keys: [{ name: "declared", secret: DECLARED_SECRET }, { name: "staff" }],
-    identity: issuersOf({ issuer }, { keys: [{ key: "staff", personal_keys: 2 }], roles: [] }),
+    identity: issuersOf(
+      { issuer },
+      { keys: [{ key: "staff", personal_keys: 2 }], roles: [], scim: { token: SCIM_TOKEN } },
+    ),
   });
 
 async function command(program, ...args) {
@@ -79,6 +83,7 @@ async function makeKinds(node, issuer) {
   const declared = (await make("keys", undefined, "GET")).data.find(({ name }) => name === "declared");
   await make(`keys/${declared.id}`, { disabled: true }, "PATCH");
   await make(`keys/${declared.id}`, { disabled: false }, "PATCH");
+  const provisioned = await create(node, { userName: "cy" });
   const keyed = (made) => ({ use: (at) => call(at, made.secret), refusal: "401 disabled_api_key" });
   return {
     key: {
@@ -137,6 +142,12 @@ async function makeKinds(node, issuer) {
       inner: (settings) => (settings.budget ??= {}),
       change: patch("people/ada", { limits: null }),
       use: (at) => call(at, plain.secret, { "x-user": "ada" }),
+      refusal: "403 user_disabled",
+    },
+    scim_user: {
+      table: "S",
+      change: (at) => ask(at, SCIM_TOKEN, "PUT", `/scim/v2/Users/${provisioned.id}`, { userName: "cy", title: "Lead" }),
+      use: (at) => call(at, plain.secret, { "x-user": "cy" }),
       refusal: "403 user_disabled",
     },
     override: {
@@ -282,7 +293,11 @@ const tests = {
           await outcomesOf(node, kinds),
           servedBut(kinds, (each) => each === name),
         );
-        if (kind.change) await assert.rejects(must(kind.change(node)), /409 .*(needs_newer_release|key_not_renewable)/);
+        if (kind.change)
+          await assert.rejects(
+            must(kind.change(node)),
+            /409 .*(needs_newer_release|key_not_renewable|This scim_user is out of use)/,
+          );
         await node.stop();
         assert.deepEqual(
           warningsOf(node, "is out of use").map(({ kind, field }) => [kind, field.split(".").at(-1)]),
