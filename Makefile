@@ -183,7 +183,7 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 # Only a static link needs the last.
 abseil := -labsl_time -labsl_time_zone -labsl_int128
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a $(if $(llhttp_sources),,-l:libllhttp.a) -lrocksdb -lsimdjson -lre2 $(abseil) -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a $(if $(llhttp_sources),,-l:libllhttp.a) -lrocksdb -lsimdjson -lre2 $(abseil) -lyaml -lcsv -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests and tools are some hundred programs, and gold links them faster. It warns of each symbol of clang's ASan.
 clang_asan := $(and $(CONFIG_SANITIZE),$(findstring clang,$(CC)))

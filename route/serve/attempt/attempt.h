@@ -247,14 +247,6 @@ bool attempt_forget_request(struct attempt *attempt);
 /* Releases the receive buffer that holds a served response. Call it once the client has the response. */
 void attempt_forget_answer(struct attempt *attempt);
 
-static inline struct slice attempt_upstream_model(const struct attempt *attempt)
-{
-	const struct deployment_settings *deployment = attempt->candidate->deployment;
-	bool is_plain = attempt->candidate->second_way == SECOND_WAY_TAKEN && deployment->bedrock.plain_model;
-
-	return slice_of_string(is_plain ? deployment->bedrock.plain_model : deployment->upstream_model);
-}
-
 static inline bool attempt_is_receiving(const struct attempt *attempt)
 {
 	return attempt->state == ATTEMPT_COLLECTING || attempt->state == ATTEMPT_STREAMING;

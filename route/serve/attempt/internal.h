@@ -6,7 +6,7 @@
 #ifndef ROUTE_SERVE_ATTEMPT_INTERNAL_H
 #define ROUTE_SERVE_ATTEMPT_INTERNAL_H
 
-#include "route/serve/attempt/attempt.h"
+#include "route/serve/attempt/upstream_model.h"
 #include "route/providers/dialects/errors.h"
 
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"

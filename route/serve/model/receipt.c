@@ -1,4 +1,5 @@
 /* The fields of a receipt that only model calls have, and the inputs that a replay needs. */
+#include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/routing/routing.h"

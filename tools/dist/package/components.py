@@ -22,6 +22,7 @@ LINKED = {
     "-lre2": ("re2", "BSD-3-Clause", "libre2-dev"),
     "-labsl": ("abseil", "Apache-2.0", "libabsl-dev"),
     "-lyaml": ("libyaml", "MIT", "libyaml-dev"),
+    "-lcsv": ("libcsv", "LGPL-2.1-or-later", "libcsv-dev"),
     "-lcares": ("c-ares", "MIT AND ISC", "libc-ares-dev"),
     "-lz": ("zlib", "Zlib", "zlib1g-dev"),
     "-lseccomp": ("libseccomp", "LGPL-2.1-only", "libseccomp-dev"),

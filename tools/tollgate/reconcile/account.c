@@ -23,18 +23,17 @@ static json_ref find_provider(const struct client *client, const char *name)
 	return row;
 }
 
-static int refuse_provider(struct client *client, const char *name, const char *problem)
+static int refuse_provider(struct client *client, const struct reconcile_account *account, const char *problem)
 {
 	LOCAL_TEXT(choices, 512);
 
 	for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
-		if (form_of(client, row))
+		if (account->bill || form_of(client, row))
 			text_append(&choices, choices.size ? ", " : "", client_text(client, row, "name"));
 	if (!choices.size)
 		text_literal(&choices, "it has none");
-	client_fail(client,
-		"the provider \"%.100s\" %s (expected one of the gateway's of kind openai or anthropic: %.*s)", name,
-		problem, SLICE_ARGUMENTS(choices));
+	client_fail(client, "the provider \"%.100s\" %s (expected one of the gateway's%s: %.*s)", account->provider,
+		problem, account->bill ? "" : " of kind openai or anthropic", SLICE_ARGUMENTS(choices));
 	return CLI_USAGE;
 }
 
@@ -70,10 +69,13 @@ static int read_provider(struct reconcile_account *account, struct client *clien
 		return CLI_FAILED;
 	provider = find_provider(client, account->provider);
 	if (provider == JSON_NONE)
-		return refuse_provider(client, account->provider, "does not exist");
+		return refuse_provider(client, account, "does not exist");
+	if (account->bill)
+		return CLI_DONE;
 	account->form = form_of(client, provider);
 	if (!account->form)
-		return refuse_provider(client, account->provider, "is of a kind whose reports cannot be read");
+		return refuse_provider(
+			client, account, "is of a kind whose reports cannot be read, so it needs --bill");
 	account->base_url = config_copy(&account->memory, client_text(client, provider, "base_url"));
 	copy_models(account, client, client_find(client, provider, "models"));
 	return account->memory.failed ? command_error(arguments, "out of memory") : CLI_DONE;
@@ -115,13 +117,18 @@ static bool is_same_server(const char *url, const char *other_url)
 	       one.port == other.port && slice_equal_nocase(one.host, other.host);
 }
 
-int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments)
+int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments,
+	const struct bill_layout *bill)
 {
 	int status;
 
-	*account = (struct reconcile_account){.provider = argument(arguments, "provider")};
+	*account = (struct reconcile_account){.provider = argument(arguments, "provider"),
+		.credential = argument(arguments, "credential"),
+		.bill = bill};
 	config_memory_init(&account->memory, HTTP_GET_BYTES_MAX);
 	status = read_provider(account, client, arguments);
+	if (bill)
+		return status;
 	if (status == CLI_DONE)
 		status = read_part(account, arguments);
 	if (status == CLI_DONE)

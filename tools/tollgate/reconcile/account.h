@@ -4,10 +4,13 @@
 
 #include "core/config_memory.h"
 #include "tools/tollgate/cli/client.h"
+#include "tools/tollgate/reconcile/bill_layout.h"
 #include "tools/tollgate/reconcile/report_forms.h"
 
 struct reconcile_account {
 	const char *provider; /* its name at the gateway */
+	const char *credential;         /* NULL: all of the provider's */
+	const struct bill_layout *bill; /* NULL: the provider's reports are read, with the members below */
 	const char *part;     /* the provider's project or workspace; NULL: the whole organisation */
 	const struct report_form *form;
 	const char *base_url;
@@ -23,9 +26,10 @@ struct reconcile_account {
 };
 
 /* Returns a cli_status, after a line on stderr unless it is CLI_DONE. The caller finishes `memory` in any case. */
-int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments);
+int account_open(struct reconcile_account *account, struct client *client, const struct arguments *arguments,
+	const struct bill_layout *bill);
 
-/* The provider's name for the model of a receipt. It may lie in `id`. */
+/* The provider's name for the model of a receipt that lacks it. It may lie in `id`. */
 struct slice account_upstream_model(const struct reconcile_account *account, struct slice id, struct slice credential);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum side { SIDE_PROVIDER, SIDE_RECEIPTS, SIDES };
 enum reconcile_token_kind { TOKENS_PROMPT, TOKENS_CACHED /* a part of the prompt */, TOKENS_COMPLETION, TOKEN_KINDS };
-enum { DAY_S = 86400, DAY_TEXT_BYTES = sizeof("2026-01-31"), MODEL_BYTES = 256 };
+enum { DAY_S = 86400, DAY_TEXT_BYTES = sizeof("2026-01-31"), MODEL_BYTES = 256, COMPARISON_DAYS_MAX = 3660 };
 
 struct model_row {
 	char model[MODEL_BYTES];
@@ -34,7 +34,8 @@ struct comparison {
 	int64_t volume; /* of all that was added, without signs: while it fits, so does every sum and difference */
 
 	struct doubt incomplete, mixed, free_tokens;
-	uint64_t expired_count;
+	uint64_t account_count, expired_count;      /* of receipts */
+	unsigned empty_row_count, first_empty_line; /* of a bill's rows that have a day but no amount */
 	bool lacks_nodes;
 };
 

@@ -95,6 +95,28 @@ static void note_causes(const struct reconcile_account *account, const struct co
 		text_literal(notes, "The range includes today, and the provider's reports lag behind.\n");
 }
 
+static void note_bill_causes(const struct reconcile_account *account, const struct comparison *c, struct text *notes)
+{
+	bool has_more[SIDES] = {false};
+
+	find_excess(c, has_more);
+	if (c->empty_row_count)
+		text_format(notes, "Rows of the bill without an amount, which count as 0: %u, the first in line %u.\n",
+			c->empty_row_count, c->first_empty_line);
+	if (account->credential && !c->account_count)
+		text_format(notes,
+			"No receipt of these days has the credential \"%.100s\": `tollgate spend --by credential` lists them.\n",
+			account->credential);
+	if (has_more[SIDE_PROVIDER])
+		text_literal(notes,
+			"Taxes, other services, a wrong price or traffic that bypasses the gateway explain a higher figure in the bill.\n");
+	if (has_more[SIDE_RECEIPTS])
+		text_literal(notes,
+			"Credits, a discount that the prices lack or calls of another account explain a higher figure in the receipts.\n");
+	if (has_more[SIDE_PROVIDER] && has_more[SIDE_RECEIPTS])
+		text_literal(notes, "The receipts' days are those of UTC, and a bill may have others.\n");
+}
+
 static void note_doubt(const struct doubt *doubt, const char *what, struct text *notes)
 {
 	char usd[NUMBER_BYTES];
@@ -114,7 +136,7 @@ static void write_notes(const struct reconcile_account *account, const struct co
 	note_doubt(&c->incomplete, "whose cost is marked incomplete, or whose tokens are estimated", notes);
 	note_doubt(&c->mixed, "with attempts at this account and at another, which count wholly for the last", notes);
 	note_doubt(&c->free_tokens, "whose cost leaves out free tokens, which the provider bills", notes);
-	note_causes(account, c, notes);
+	(account->bill ? note_bill_causes : note_causes)(account, c, notes);
 }
 
 /* ---- tables ---- */
@@ -226,7 +248,11 @@ bool print_comparison(const struct reconcile_account *account, const struct comp
 	char memory[NOTES_BYTES], usd[NUMBER_BYTES], tolerance[NUMBER_BYTES];
 	struct text notes = text_over(memory, sizeof(memory));
 
-	if (!print_table(c, token_columns, add_token_rows) || !print_table(c, usd_columns, add_usd_rows))
+	if (account->bill)
+		terminal_format_line(stdout, "The bill's columns are \"%s\" and \"%s\".", account->bill->day_name,
+			account->bill->usd_name);
+	if ((!account->bill && !print_table(c, token_columns, add_token_rows)) ||
+		!print_table(c, usd_columns, add_usd_rows))
 		return false;
 	for (uint32_t i = 0; i < c->day_count; i++)
 		print_what_differs(c, i);
@@ -314,6 +340,8 @@ void print_comparison_json(const struct reconcile_account *account, const struct
 
 	json_put_object(&json, NULL);
 	json_put_string(&json, "provider", account->provider);
+	if (account->credential)
+		json_put_string(&json, "credential", account->credential);
 	json_put_string(&json, "since", comparison_day_text(c, 0, day));
 	json_put_string(&json, "until", comparison_day_text(c, c->day_count - 1, day));
 	json_put_usd(&json, "provider_usd", c->nusd[SIDE_PROVIDER]);

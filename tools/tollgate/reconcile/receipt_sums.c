@@ -41,8 +41,11 @@ static bool is_at_account(const struct summing *s, json_ref call)
 {
 	struct slice credential = client_text(s->client, call, "credential");
 
-	return is_at_provider(s, call) && !slice_equal(field(s, "cost.paid_by"), SLICE("caller")) &&
-	       !(slice_starts_with(credential, SLICE("conn_")) && credential.size == strlen("conn_") + 26);
+	if (!is_at_provider(s, call) || slice_equal(field(s, "cost.paid_by"), SLICE("caller")))
+		return false;
+	if (s->account->credential)
+		return slice_equal(credential, slice_of_string(s->account->credential));
+	return !(slice_starts_with(credential, SLICE("conn_")) && credential.size == strlen("conn_") + 26);
 }
 
 static bool may_be_billed(const struct client *client, json_ref attempt)
@@ -90,8 +93,10 @@ static bool add_tokens(const struct summing *s, struct day *day)
 		[TOKENS_CACHED] = count_at(s->client, 0, "execution.tokens.cached"),
 		[TOKENS_COMPLETION] = count_at(s->client, 0, "execution.tokens.completion"),
 	};
-	struct slice model =
-		account_upstream_model(s->account, field(s, "execution.model"), field(s, "execution.credential"));
+	struct slice model = client_find(s->client, 0, "execution.upstream_model") != JSON_NONE
+				     ? field(s, "execution.upstream_model")
+				     : account_upstream_model(s->account, field(s, "execution.model"),
+					       field(s, "execution.credential"));
 
 	return slice_is_among(field(s, "api"), counting) ||
 	       comparison_add_tokens(s->comparison, day, SIDE_RECEIPTS, model, tokens, belongs_in_report(s, tokens));
@@ -116,12 +121,13 @@ static bool add_receipt(struct summing *s, struct day *day, int64_t nusd)
 	add_doubt(&c->mixed, is_mixed(s, at_account), nusd);
 	if (!at_account)
 		return true;
+	c->account_count++;
 	add_doubt(&c->incomplete,
 		slice_equal(field(s, "cost.incomplete"), SLICE("true")) ||
 			slice_equal(field(s, "execution.tokens.estimated"), SLICE("true")),
 		nusd);
 	add_doubt(&c->free_tokens, count_at(s->client, 0, "cost.free_allowance_used_tokens") > 0, nusd);
-	return (comparison_add_usd(c, day, SIDE_RECEIPTS, nusd) && add_tokens(s, day)) ||
+	return (comparison_add_usd(c, day, SIDE_RECEIPTS, nusd) && (s->account->bill || add_tokens(s, day))) ||
 	       client_fail(s->client, "the receipts are too many to add up (expected a shorter range)");
 }
 

@@ -5,6 +5,7 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/attempt/trace.h"
+#include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/prompt_guess.h"
 #include "route/serve/model/billing/prompt_turn.h"

@@ -16,6 +16,7 @@ const BY_SONAME = {
   z: "zlib",
   cares: "c-ares",
   "yaml-0": "libyaml",
+  csv: "libcsv",
   seccomp: "libseccomp",
   absl_time: "abseil",
   absl_time_zone: "abseil",

@@ -241,7 +241,7 @@ export async function reconcile({ build, base }, args, env = {}) {
 
 export const range = (provider, since, until = since) => ["--provider", provider, "--since", since, "--until", until];
 
-// A gateway before that provider. `more(gatewayUrl)` has further providers and then the section `models` and the rest.
+// A gateway before that provider. `more(gatewayUrl, providerUrl)` has further providers and then the section `models` and the rest.
 export async function openReportingWorld(build, more) {
   const provider = await openReportingProvider(),
     clock = ownClock();
@@ -252,7 +252,7 @@ keys: [{ name: app, secret: ${KEY} }]
 providers:
   - { name: openai, kind: openai, base_url: "${provider.url}/openai/v1/", credentials: [{ api_key: org-proj_gateway }] }
   - { name: anthropic, kind: anthropic, base_url: "${provider.url}/anthropic/v1", credentials: [{ api_key: org-default }] }
-${more(world.base)}`;
+${more(world.base, provider.url)}`;
   const world = await openGateway(build, configure, { env: clock.env, after: clock.close });
   return Object.assign(world, {
     provider,

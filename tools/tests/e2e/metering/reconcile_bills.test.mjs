@@ -1,0 +1,160 @@
+// `tollgate reconcile --bill` takes a CSV as spreadsheets and consoles save it, or says why it cannot.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { openReportingWorld, reconcile } from "../support/reporting_provider.mjs";
+
+const more = () => `  - name: cloud
+    kind: openai_compatible
+    base_url: "PROVIDER/openai/v1/"
+    credentials: [{ name: prod, api_key: org-proj_prod, models: [one] }, { name: lab, api_key: org-proj_lab, models: [two] }]
+models:
+  - { id: one, provider: cloud, upstream_model: gpt-4o, price: { input: 0, output: 100000 } }
+  - { id: two, provider: cloud, upstream_model: gpt-4o, price: { input: 0, output: 100000 } }
+`;
+
+async function open(build) {
+  const world = await openReportingWorld(build, (_, provider) => more().replace("PROVIDER", provider));
+  world.bill = (content, ...args) => {
+    const file = path.join(world.dataDir, "bill.csv");
+    fs.writeFileSync(file, content);
+    return reconcile(world, ["--provider", "cloud", "--bill", file, ...args]);
+  };
+  return world;
+}
+
+const lines = (...rows) => `${rows.join("\n")}\n`;
+const PLAIN = lines("day,usd", "2026-01-12,1234.5", "2026-01-13,-0.25");
+const utf16 = (text) => Buffer.from(`\ufeff${text}`, "utf16le");
+const dated = (first, second) => lines("day;usd", `${first};1234.5`, `${second};-0.25`);
+const priced = (first, second) => lines("day;usd", `2026-01-12;${first}`, `2026-01-13;${second}`);
+
+// Each has 1,234.50 USD on 12 January 2026, and a credit of 0.25 on the next day. Options follow the file.
+const READ = [
+  [PLAIN],
+  [`\ufeff${PLAIN.replaceAll("\n", "\r\n")}`],
+  [PLAIN.replaceAll("\n", "\r").trimEnd()],
+  [utf16(PLAIN.replaceAll(",", "\t"))],
+  [utf16(PLAIN).swap16()],
+  [Buffer.from(lines("Coût", "Date;Montant", "2026-01-12;1\xa0234,50\xa0$", "2026-01-13;\x960,25"), "latin1")],
+  [`sep=|\n${PLAIN.replaceAll(",", "|")}`],
+  [`Costs of "Acme",January\nAccount,1234\nTotal due,1234.25\n,\n\n${PLAIN.replaceAll("\n", ",\n,,\n")}Made by hand\n`],
+  [`${PLAIN}Total,"$1,234.25"\n`],
+  [`${PLAIN},1234.25\n`],
+  [lines("day,what,usd", "2026-01-12,a,1234.5", "2026-01-12,Total,1234.5", "2026-01-13,b,-0.25", ",Total,1234.25")],
+  [lines("day,usd", "2026-01-13,-0.25", "2026-01-12,1000", "day,usd", "2026-01-12,234.5", "2026-01-13,")],
+  [lines("note,day,usd", '"a, ""b""\nc",2026-01-12,"1,234.50"', ",2026-01-13,($0.25)")],
+  [lines("Service,Claude($),Total costs($)", "Service total,1,1234.25", "2026-01-12,1,1234.5", "2026-01-13,,-0.25")],
+  [lines("UsageDate,Cost,CostUSD,Currency", "20260112,1100,1234.5,EUR", "20260113,-0.2,-0.25,EUR")],
+  [
+    lines(
+      "BillingPeriodStart,ChargePeriodStart,ChargePeriodEnd,BilledCost,EffectiveCost,BillingCurrency",
+      "2026-01-01T00:00:00Z,2026-01-12T00:00:00Z,2026-01-13T00:00:00Z,1234.5,1,USD",
+      "2026-01-01T00:00:00Z,2026-01-13T00:00:00Z,2026-01-14T00:00:00Z,-0.25,1,USD",
+    ),
+    "--usd-column=billedcost",
+  ],
+  [lines("a,b,c", "2026-01-12,2026-03-01,1234.5", "2026-01-13,2026-03-01,-0.25"), "--day-column=a", "--usd-column=c"],
+  [dated("12.01.2026", "13.01.2026")],
+  [dated("1/12/2026 11:59:59 PM", "1/13/2026 12:00 AM")],
+  [dated("Jan 12, 2026", "13 January 2026")],
+  [dated("12-Jan-26", "13-Jan-26")],
+  [dated("2026/1/12 23:30 UTC", "2026-01-12T16:30:00.5-08:00")],
+  [dated("1768176000", "1768262400000")],
+  [priced("1.234,50", "0,25-")],
+  [priced("1.2345E+03", "-2.5e-1")],
+  [priced("USD 1’234.50", "−US$.25")],
+  [priced("1234,5", "0,25 CR")],
+];
+
+const REFUSED = [
+  [dated("01/02/2026", "01/03/2026"), /line 2: "01\/02\/2026" is ambiguous.*--date-order dmy or --date-order mdy/],
+  [dated("13/01/2026", "01/14/2026"), /line 3: "01\/14\/2026" differs from line 2 in the order of day/],
+  [dated("13/01/2026", "14/01/2026"), /line 2: .* does not fit --date-order mdy/, "--date-order=mdy"],
+  [dated("2026-02-30", "2026-01-13"), /line 2: "2026-02-30" in the column "day" is no day/],
+  [dated("2026-01", "2026-02"), /line 2: "2026-01" .* is no day/],
+  [dated("46034", "46035"), /line 2: "46034" .* is a number.*format the column as dates/],
+  [dated("2026-01-12 10:00 PST", "2026-01-13"), /line 2: .* is no day/],
+  [dated("2026-01-12T00:00+01:00", "2026-01-13T00:00+01:00"), /line 2: .*another time zone/],
+  [dated("2026-01-12", "2062-01-13"), /wrong year/],
+  [priced("12", "1.234"), /line 3: "1.234" is ambiguous.*--decimal-mark point or --decimal-mark comma/],
+  [priced("1.5", "1,5"), /line 3: "1,5" differs from line 2 in the decimal mark/],
+  [priced("1,23,4.5", "1"), /line 2: .* is no amount/],
+  [priced("1", "#REF!\x1b[2J"), /line 3: "#REF!\?\[2J" .* is no amount/],
+  [priced("--1", "1"), /line 2: .* is no amount/],
+  [priced("3e9", "3e9"), /line 3: the amounts are too large/],
+  [priced("1", "12 €"), /line 3: "12 €" is in another currency/],
+  [priced("CA$12", "1"), /line 2: .* another currency/],
+  [PLAIN.replace("usd", "Cost (EUR)"), /line 1: .* another currency/],
+  [PLAIN.replace("usd", "usd_cents"), /line 1: .* another currency or unit/],
+  [`Currency,GBP\n${PLAIN.replace("usd", "cost")}`, /line 1: "GBP" names another currency/],
+  [lines("day,cost,currency", "2026-01-12,1,usd", "2026-01-13,1,THB"), /line 3: the currency is "THB"/],
+  [lines("day,cost,amount", "2026-01-12,1,2"), /line 1: several columns .*--usd-column with one of "cost", "amount"/],
+  [lines("day,tokens", "2026-01-12,1"), /no header names a column of amounts/],
+  [PLAIN, /line 1: no column may have the days/, "--day-column=when"],
+  [`${PLAIN}Total,2000\n`, /line 4: .*total of 2000 USD, but the rows add up to 1234.25/],
+  [`${PLAIN},19\n`, /line 4: .*give it a day/],
+  [`${PLAIN}Tax,19\n`, /line 4: "Tax" .* is no day/],
+  [`${PLAIN}2026-01-14,1,234.50\n`, /line 4: the header has 2 cells, and this row 3/],
+  [`${PLAIN}2026-01-14;1.5\n`, /line 4: the header has 2 cells, and this row 1/],
+  [`${PLAIN}\n"2026-01-14,1\n2026-01-15,1\n`, /line 5: a quote/],
+  ["day,usd\n", /line 1: no row follows/],
+  ["", /it is empty/],
+  ["PK\x03\x04\0\0", /workbook/],
+];
+
+const usdOf = ({ days }) => days.map(({ day, provider_usd }) => [day, provider_usd]);
+
+const tests = {
+  async "a bill is compared with the receipts of its provider or credential, over its own days"(world) {
+    for (const day of ["2031-01-01", "2031-01-02", "2031-01-03", "2031-01-04"]) {
+      await world.goTo(day);
+      for (const model of ["one", "one", "two"]) await world.call(model); // each has 70 tokens of output, for 7 USD
+    }
+    const billOf = (usd) => lines("day,usd", `2031-01-02,${usd}`, `2031-01-03,${usd}`);
+    const whole = await world.bill(billOf(21), "--json");
+    assert.deepEqual([whole.code, whole.json.receipts_usd, whole.json.since], [0, 42, "2031-01-02"], whole.stderr);
+    assert.equal((await world.bill(billOf(14), "--credential", "prod")).code, 0);
+    const other = await world.bill(billOf(14), "--credential", "lab");
+    assert.equal(other.code, 1);
+    assert.match(
+      other.stdout,
+      /columns are "day" and "usd"[^]*2031-01-02 +14 +7 +7 differs[^]*higher figure in the bill/,
+    );
+    assert.match((await world.bill(billOf(14), "--credential", "typo")).stdout, /No receipt .* credential "typo"/);
+    assert.match((await world.bill(billOf(""))).stdout, /without an amount, which count as 0: 2, the first in line 2/);
+    const gap = await world.bill(lines("day,usd", "2031-01-01,21", "2031-01-03,21"), "--json");
+    assert.deepEqual([gap.code, gap.json.difference_usd], [1, 21]);
+  },
+
+  async "each way to save a bill gives the same days"(world) {
+    const expected = [
+      ["2026-01-12", 1234.5],
+      ["2026-01-13", -0.25],
+    ];
+    for (const [content, ...args] of READ) {
+      const { json, stderr } = await world.bill(content, "--json", ...args);
+      assert.deepEqual(json && usdOf(json), expected, `${content}\n${stderr}`);
+    }
+  },
+
+  async "options settle what is ambiguous"(world) {
+    for (const [order, mark, expected] of [
+      ["dmy", "comma", ["2026-02-01", 1234]],
+      ["mdy", "point", ["2026-01-02", 1.234]],
+    ]) {
+      const options = ["--json", "--date-order", order, "--decimal-mark", mark];
+      assert.deepEqual(usdOf((await world.bill("day;usd\n01/02/2026;1.234", ...options)).json), [expected]);
+    }
+  },
+
+  async "what has no single reading is refused, with its line and what to do"(world) {
+    for (const [content, message, ...args] of REFUSED) {
+      const { code, stdout, stderr } = await world.bill(content, ...args);
+      assert.match(stderr, message, `${content}\n${stderr}`);
+      assert.deepEqual([code, stdout, stderr.includes("(expected ")], [2, "", true], stderr);
+    }
+  },
+};
+
+export const suites = [{ name: "bills", open, tests }];
