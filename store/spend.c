@@ -113,16 +113,36 @@ static int gather(
 /* ---- a statement ---- */
 
 /*
- * Only a call with two values of one tag is in two rows. Its amounts then come off the rest, which keeps their sum.
- * Other rows exceed their workspace's only in what a rolled back node has left, and are then the better figure.
+ * Rows of teams or users exceed their workspace's only in what a rolled back node has left, and are then the better
+ * figure.
  */
-static void subtract(struct counter *rest, const struct counter *part, bool is_tag)
+static void subtract(struct counter *rest, const struct counter *part)
 {
 	rest->receipts -= MIN(rest->receipts, part->receipts);
 	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
 	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
-	rest->spend_nusd -= is_tag ? part->spend_nusd : MIN(rest->spend_nusd, part->spend_nusd);
+	rest->spend_nusd -= MIN(rest->spend_nusd, part->spend_nusd);
 	savings_subtract(&rest->savings, &part->savings);
+}
+
+/*
+ * Releases up to 0.6.0 counted a call with two values of one tag in both rows, and the counters do not say which. Where
+ * the rows from `first` on exceed the total, each is lowered in proportion, so that they add up to it exactly.
+ */
+static void fit_to_total(struct spend_rows *rows, size_t first, int64_t total_nusd)
+{
+	__int128 sum_nusd = 0, so_far_nusd = 0;
+	int64_t given_nusd = 0;
+
+	for (size_t i = first; i < rows->count; i++)
+		sum_nusd += rows->list[i].counter.spend_nusd;
+	for (size_t i = first; sum_nusd > MAX(total_nusd, 0) && i < rows->count; i++) {
+		int64_t *nusd = &rows->list[i].counter.spend_nusd;
+
+		so_far_nusd += *nusd;
+		*nusd = (int64_t)(so_far_nusd * total_nusd / sum_nusd) - given_nusd;
+		given_nusd += *nusd;
+	}
 }
 
 /* Appends one workspace's rows, which begin at all->list[*next], and what these leave of its total. */
@@ -130,6 +150,8 @@ static int add_workspace(const struct store_query *query, struct slice workspace
 	const struct spend_rows *all, size_t *next, struct spend_rows *rows)
 {
 	const struct spend_export *state = query->spend_export;
+	const int64_t total_nusd = rest.spend_nusd;
+	const size_t first = rows->count;
 	LOCAL_TEXT(name, COUNTER_KEY_BYTES_MAX);
 	int rc = 0;
 
@@ -147,9 +169,11 @@ static int add_workspace(const struct store_query *query, struct slice workspace
 			break;
 		if (!slice_starts_with(own, text_slice(&name)))
 			continue;
-		subtract(&rest, &row->counter, query->dimension == COUNTER_TAG);
+		subtract(&rest, &row->counter);
 		rc = spend_rows_append(rows, own, &row->counter);
 	}
+	if (query->dimension == COUNTER_TAG)
+		fit_to_total(rows, first, total_nusd);
 	return rc == 0 && (rest.receipts || rest.spend_nusd) ? spend_rows_append(rows, text_slice(&name), &rest) : rc;
 }
 

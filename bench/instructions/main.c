@@ -25,6 +25,7 @@ enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL }
 #define CACHED_KEY "cached-key-0123456789"
 #define GUARDED_KEY "guarded-key-0123456789"
 #define EVERYTHING_KEY "everything-key-0123456789"
+#define TEAM_KEY "team-key-0123456789"
 #define CHAT "/v1/chat/completions"
 #define FIELDS "\"model\":\"test/small\",\"max_tokens\":200,\"messages\":[{\"role\":\"user\",\"content\":\"Hello.\"}]"
 #define UNARY "{" FIELDS "}"
@@ -41,6 +42,13 @@ enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL }
 	"keys: [cmluZ3JpbmdyaW5ncmluZ3JpbmdyaW5ncmluZ3Jpbmc=] }\n"
 
 #define USERS "workspaces: [{ id: default, users: { header: x-user } }]\n"
+#define TEAM(more, of_budget)                                                                                          \
+	"  - { name: owned, secret: " TEAM_KEY ", team: lab, user: ann }\n"                                            \
+	"teams: [{ id: lab, users: { budget: { monthly_usd: 100000" of_budget " } }" more " }]\n"
+#define POLICIES                                                                                                       \
+	TEAM(", tags: { cost_center: \"4100\" }, routing: { allowed_providers: [test] }, "                             \
+	     "guardrails: { max_input_bytes: 9000000 }",                                                               \
+		", models: [{ match: \"*small*\", monthly_usd: 50000 }, { match: \"*large*\", monthly_usd: 0 }]")
 #define ISSUER                                                                                                         \
 	"identity: { issuers: [{ issuer: \"https://id.example\", jwks_url: \"http://10.0.0.2/keys\", "                 \
 	"audience: tollgate, keys: [{ key: plain }] }] }\n"
@@ -158,6 +166,10 @@ static const struct scenario scenarios[] = {
 #ifdef CONFIG_HYPERSCAN
 	{"agent-everything", run_turns, .request = {CHAT, EVERYTHING_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
 #endif
+	{"agent-person", run_turns, .request = {CHAT, TEAM_KEY, NULL, "[DONE]", AGENT(false, 120000)},
+		.more_settings = TEAM("", "")},
+	{"agent-policies", run_turns, .request = {CHAT, TEAM_KEY, NULL, "[DONE]", AGENT(false, 120000)},
+		.more_settings = POLICIES},
 	{"agent-500k", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 500000)}},
 #ifdef CONFIG_MCP_GATEWAY
 	{"tool-call", run_calls, .request = {"/mcp/tools", PLAIN_KEY TOOL_HEADERS, TOOL_CALL, .answer_end = "complete"},
@@ -217,7 +229,7 @@ static void start_gateway(struct sim *sim, struct machine *machine, struct slice
 static void machine_open(
 	struct sim *sim, struct machine *machine, struct sim_host *host, const struct scenario *scenario)
 {
-	char yaml[sizeof(configuration) + sizeof(CLUSTER) + sizeof(ISSUER)];
+	char yaml[sizeof(configuration) + sizeof(CLUSTER) + sizeof(POLICIES)];
 
 	snprintf(yaml, sizeof(yaml), "%s%s%s", configuration, scenario->clustered ? CLUSTER : "",
 		scenario->more_settings ? scenario->more_settings : "");

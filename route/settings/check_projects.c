@@ -218,6 +218,9 @@ static void check_all_preferences(struct settings_load *load)
 
 	for (unsigned i = 0; entry && i < settings->workspace_count; i++, entry = entry->next)
 		check_preferences(load, &settings->workspaces[i].routing, &settings->workspaces[i].cache, entry->value);
+	entry = settings_entries(load, "teams");
+	for (unsigned i = 0; entry && i < settings->team_count; i++, entry = entry->next)
+		check_preferences(load, &settings->teams[i].routing, &(struct cache_overrides){0}, entry->value);
 	entry = settings_entries(load, "keys");
 	for (unsigned i = 0; entry && i < settings->key_count; i++, entry = entry->next)
 		check_preferences(load, &settings->keys[i].routing, &settings->keys[i].cache, entry->value);

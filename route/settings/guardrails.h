@@ -7,7 +7,7 @@
 extern const struct schema guardrail_schema, guardrail_override_schema;
 schema_finish guardrails_finish, guardrail_overrides_finish;
 
-/* The schema row for the guardrails of a workspace, a key or an endpoint. */
+/* The schema row for the guardrails of a workspace, a team, a key or an endpoint. */
 #define ROW_GUARDRAILS(s, says)                                                                                        \
 	{                                                                                                              \
 		.name = "guardrails", .type = SCHEMA_OBJECT, .offset = offsetof(s, guardrails), .restricts = true,     \

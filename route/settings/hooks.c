@@ -208,6 +208,9 @@ const struct guardrails *settings_guardrails(const struct settings *settings, un
 	if (index < settings->workspace_count)
 		return &settings->workspaces[index].guardrails;
 	index -= settings->workspace_count;
+	if (index < settings->team_count)
+		return &settings->teams[index].guardrails;
+	index -= settings->team_count;
 	if (index < settings->key_count)
 		return &settings->keys[index].guardrails;
 	index -= settings->key_count;

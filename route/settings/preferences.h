@@ -1,4 +1,4 @@
-/* Reading and checking the routing preferences of workspaces and keys. */
+/* Reading and checking the routing preferences of workspaces, teams and keys. */
 #ifndef ROUTE_SETTINGS_PREFERENCES_H
 #define ROUTE_SETTINGS_PREFERENCES_H
 

@@ -39,6 +39,11 @@ static inline bool comparison_is_set(const struct comparison_settings *c)
 
 static inline bool key_has_tag(const struct key_settings *key, const struct named_value *tag)
 {
+	const struct team_settings *team = key->team_rules;
+
+	for (unsigned i = 0; team && i < team->tag_count; i++)
+		if (strcmp(team->tags[i].name, tag->name) == 0)
+			return strcmp(team->tags[i].value, tag->value) == 0;
 	for (unsigned i = 0; i < key->tag_count; i++)
 		if (strcmp(key->tags[i].name, tag->name) == 0 && strcmp(key->tags[i].value, tag->value) == 0)
 			return true;

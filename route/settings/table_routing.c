@@ -63,7 +63,7 @@ static const struct schema_field when_fields[] = {
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct rule_settings, tags),
 		.count_offset = offsetof(struct rule_settings, tag_count),
-		.meaning = "Tags that the key must all have."},
+		.meaning = "Tags that the key or its team must all have."},
 	{.name = "bucket",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct rule_settings, bucket),

@@ -17,7 +17,7 @@ static const char *const environment_names[] = {"prod", "dev", NULL};
 static const char *const scope_names[] = {"chat", "responses", "embeddings", "moderations", "images", "audio", "models",
 	"endpoints", "receipts", "files", "batches", "realtime", "rerank", NULL};
 
-const char *const person_amount_names[] = {"daily_usd", "weekly_usd", "monthly_usd", "per_request_usd", NULL};
+const char *const person_amount_names[] = {"daily_usd", "weekly_usd", "monthly_usd", "per_request_usd", "models", NULL};
 const char *const person_limit_names[] = {"rpm", "rph", "rpd", "tpm", "concurrency", NULL};
 
 /* It is last, and only in the tables of what people inherit. */
@@ -83,7 +83,7 @@ static const struct schema_field budget_fields[] = {
 		MEMBER_ITEMS(struct budget_settings, models, model_count, model_budget_schema),
 		.max = MODEL_BUDGETS_MAX,
 		.expected = "a list of at most 16 maps { match, monthly_usd }",
-		.meaning = "[Budgets for some models](../budgets.md#model-budgets) of a key, team or workspace."},
+		.meaning = "[Budgets for some models](../budgets.md#model-budgets). A tag's budget has none."},
 	ROW_UNLIMITED(struct budget_settings, person_amount_names),
 };
 const struct schema person_budget_schema = SCHEMA(budget_fields);
@@ -125,7 +125,7 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 
 	if (budget->model_count)
 		config_complain(walk->errors, list->line, list->column,
-			"the budget of a tag or a user cannot have models (expected them at a key, a team or a workspace)");
+			"the budget of a tag cannot have models (expected them at a key, a team, a workspace or a person)");
 	finish_budget(walk, node, target);
 }
 
@@ -160,7 +160,7 @@ static void finish_budget_of_person(struct schema_walk *walk, const struct confi
 	if (!config_is_null(zone))
 		config_complain(walk->errors, zone->line, zone->column,
 			"this budget cannot have a time_zone (expected it in the workspace's users.budget)");
-	finish_budget_of_all_models(walk, node, target);
+	finish_budget(walk, node, target);
 }
 
 static bool check_display_name(struct slice name)
@@ -267,8 +267,8 @@ static const struct schema_field auto_reload_fields[] = {
 static const struct schema auto_reload_schema = SCHEMA(auto_reload_fields);
 
 static const struct schema_field tag_budget_fields[] = {
-	ROW_REQUIRED(
-		"tag", struct tag_budget_settings, tag, check_tag, EXPECTED_TAG, "From the key or `X-Gateway-Tags`."),
+	ROW_REQUIRED("tag", struct tag_budget_settings, tag, check_tag, EXPECTED_TAG,
+		"From the team, the key or `X-Gateway-Tags`."),
 	ROW_BUDGET_WITH(finish_budget_of_all_models, struct tag_budget_settings, "Their shared budget."),
 };
 static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
@@ -304,7 +304,7 @@ void user_settings_derive(struct user_settings *users)
 	if (!users->header || check_user_header(slice_of_string(users->header)))
 		return;
 	users->header = "in users.header, which must not hold a key,";
-	users->required |= budget_is_set(&users->budget) || limits_are_set(&users->limits);
+	users->required |= budget_is_set(&users->budget) || users->budget.model_count || limits_are_set(&users->limits);
 }
 
 static void finish_users(struct schema_walk *walk, const struct config_node *node, void *target)
@@ -329,7 +329,7 @@ static const struct schema_field user_fields[] = {
 	ROW_BOOL("required", struct user_settings, written.required, "false", "Rejects requests that name no user."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
 		"The [most users](operations.md#shares) since the gateway started. Further ones are rejected."),
-	ROW_BUDGET_WITH(finish_budget_of_all_models, struct user_settings, "The budget of each user."),
+	ROW_BUDGET(struct user_settings, "The budget of each user."),
 	ROW_LIMITS(struct user_settings, "The limits of each user."),
 };
 static const struct schema user_schema = SCHEMA(user_fields);
@@ -379,7 +379,7 @@ const struct schema workspace_schema = SCHEMA(workspace_fields);
 
 static const struct schema_field team_user_fields[] = {
 	ROW_INHERITED(budget, struct team_user_settings, person_budget_schema, finish_budget_of_person,
-		"Overrides the workspace's `users.budget`, field by field. It has no `time_zone` or `models`."),
+		"Overrides the workspace's `users.budget`, field by field. It has no `time_zone`."),
 	ROW_INHERITED(limits, struct team_user_settings, person_limit_schema, finish_limits_of_person,
 		"Overrides the workspace's `users.limits`, field by field."),
 };
@@ -468,6 +468,9 @@ static const struct schema_field team_fields[] = {
 		.object = &alert_webhook_schema,
 		.meaning = "[Alerts](budgets.md#alerts) about the team, its keys and its people."},
 	ROW_AGENTS(struct team_settings, "Is laid over the top-level `agents`. Only an owner may change it."),
+	ROW_TAGS(struct team_settings),
+	ROW_GUARDRAILS(struct team_settings, "Its guardrails, on top of its workspace's."),
+	ROW_PREFERENCES(struct team_settings, "Overrides its workspace's routing preferences."),
 };
 const struct schema team_schema = SCHEMA(team_fields);
 
@@ -511,8 +514,9 @@ static const struct schema_field key_fields[] = {
 		PRESENT(struct key_settings, id_written),
 		.parse = parse_key_id,
 		.expected = "vk_ and 26 letters and digits, as `tollgate keys list` shows",
-		.meaning = "Its id, which [keeps its spend](../keep-it-in-git.md#rename-or-move-something) under a new name. "
-			   "Unset: it derives from `name` and `workspace`."},
+		.meaning =
+			"Its id, which [keeps its spend](../keep-it-in-git.md#rename-or-move-something) under a new name. "
+			"Unset: it derives from `name` and `workspace`."},
 	ROW_REQUIRED("name", struct key_settings, name, check_label, EXPECTED_LABEL, "Its name."),
 	ROW_NAME("workspace", struct key_settings, workspace, "default", "Its workspace."),
 	ROW_NAME("team", struct key_settings, team, NULL, "Its team, in the same workspace."),
@@ -522,7 +526,8 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, user),
 		.check = check_label,
 		.expected = EXPECTED_LABEL,
-		.meaning = "Its owner: the id of the person for whom all its calls count, whatever a header or body says."},
+		.meaning =
+			"Its owner: the id of the person for whom all its calls count, whatever a header or body says."},
 	{.name = "environment",
 		.type = SCHEMA_STRING,
 		MEMBER(struct key_settings, environment),
@@ -565,8 +570,8 @@ static const struct schema_field key_fields[] = {
 	ROW_CACHE(struct key_settings, "Overrides the workspace's and an endpoint's cache settings."),
 	ROW_PROMPT_CACHE(struct key_settings,
 		"Overrides the workspace's and the model's [prompt cache](cache.md#prompt-cache) setting."),
-	ROW_GUARDRAILS(struct key_settings, "Its guardrails, on top of its workspace's."),
-	ROW_PREFERENCES(struct key_settings, "Overrides its workspace's routing preferences."),
+	ROW_GUARDRAILS(struct key_settings, "Its guardrails, on top of its team's and workspace's."),
+	ROW_PREFERENCES(struct key_settings, "Overrides its team's and workspace's routing preferences."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),
 };
@@ -635,7 +640,7 @@ static const struct schema afterwards_schema = SCHEMA(afterwards_fields);
 enum { PERSON_PATCH_FIELDS = 4 };
 static const struct schema_field person_fields[] = {
 	ROW_INHERITED(budget, struct person_settings, person_budget_schema, finish_budget_of_person,
-		"Their budget, without `time_zone` or `models`. Unset amounts are inherited."),
+		"Their budget, without `time_zone`. Unset amounts are inherited."),
 	ROW_INHERITED(limits, struct person_settings, person_limit_schema, finish_limits_of_person,
 		"Their limits. Those that are 0 are inherited."),
 	{.name = "until",

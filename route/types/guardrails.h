@@ -1,6 +1,7 @@
 /*
- * The guardrails of one level: the gateway, a workspace, a key or an endpoint. A value that is set replaces that of the
- * previous level, but keys and endpoints can only tighten a search. The patterns, hooks and limits of all levels apply.
+ * The guardrails of one level: the gateway, a workspace, a team, a key or an endpoint. A value that is set replaces
+ * that of the previous level, but the last three can only tighten a search. The patterns, hooks and limits of all
+ * levels apply.
  */
 #ifndef ROUTE_TYPES_GUARDRAILS_H
 #define ROUTE_TYPES_GUARDRAILS_H
@@ -64,6 +65,13 @@ static inline bool guardrails_are_active(const struct guardrails *level)
 {
 	return level->pii_detection > 0 || level->pii_responses > 0 || level->max_input_bytes || level->hook_count ||
 	       level->deny_patterns.count || level->allowed_tools.count || level->languages.count;
+}
+
+/* Whether the level sets anything, even if it only shapes another level's search. */
+static inline bool guardrails_are_given(const struct guardrails *level)
+{
+	return guardrails_are_active(level) || level->pii_detection >= 0 || level->pii_responses >= 0 ||
+	       level->pii_action >= 0 || level->pii_types || level->custom_count || level->allowed_values.count;
 }
 
 #endif

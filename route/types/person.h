@@ -39,7 +39,8 @@ static inline bool person_has_lapsed(const struct person_settings *person, uint6
 
 /* The fields that are inherited one by one. The bits of `unlimited` have the same order. */
 enum { PERSON_AMOUNTS = BUDGET_WINDOWS + 1, PERSON_LIMITS = 5 };
-extern const char *const person_amount_names[PERSON_AMOUNTS + 1], *const person_limit_names[PERSON_LIMITS + 1];
+extern const char *const person_amount_names[PERSON_AMOUNTS + 2], *const person_limit_names[PERSON_LIMITS + 1];
+enum { UNLIMITED_MODELS = 1 << PERSON_AMOUNTS }; /* the budget inherits no entry of `models` */
 
 /* These work for const structs too. */
 #define PERSON_AMOUNT(budget, i) (*((i) < BUDGET_WINDOWS ? &(budget)->nusd[i] : &(budget)->per_request_nusd))
@@ -53,7 +54,7 @@ extern const char *const person_amount_names[PERSON_AMOUNTS + 1], *const person_
 /* Whether a person's or a team's settings change anything of what they inherit. */
 static inline bool person_budget_is_given(const struct budget_settings *budget)
 {
-	return budget_is_set(budget) || budget->unlimited;
+	return budget_is_set(budget) || budget->unlimited || budget->model_count;
 }
 
 static inline bool person_limits_are_given(const struct limit_settings *limits)
@@ -82,13 +83,24 @@ struct person_terms {
 	struct limit_settings limits;
 	enum person_source budget_source,
 		limits_source;   /* the first that gives any; SOURCE_NONE: nothing limits them */
+	/* The budgets whose `models` apply, or NULL. budget.models is empty until people_list_models() has merged them.
+	 */
+	const struct budget_settings *with_models[SOURCE_NONE];
+	unsigned model_entry_count; /* in all of those */
 	bool has_budget_in_team; /* A team's admin may have chosen a part of the budget. */
 	uint8_t amount_sources[PERSON_AMOUNTS], limit_sources[PERSON_LIMITS]; /* of each field that limits them */
 };
 
+enum { PERSON_MODELS_MAX = SOURCE_NONE * MODEL_BUDGETS_MAX };
+
+static inline bool person_has_budget(const struct person_terms *terms)
+{
+	return terms->budget_source != SOURCE_NONE || terms->model_entry_count;
+}
+
 static inline bool person_is_bounded(const struct person_terms *terms)
 {
-	return terms->budget_source != SOURCE_NONE || terms->limits_source != SOURCE_NONE;
+	return person_has_budget(terms) || terms->limits_source != SOURCE_NONE;
 }
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The routing preferences of a workspace or a key. A key's value overrides its workspace's, which overrides the
- * `routing` section's. Allow lists and block lists can only narrow the choice.
+ * The routing preferences of a workspace, a team or a key. Each one's value overrides that of the one before it, and
+ * the `routing` section's. Allow lists and block lists can only narrow the choice.
  */
 #ifndef ROUTE_TYPES_PREFERENCES_H
 #define ROUTE_TYPES_PREFERENCES_H

@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_TENANT_H
 
 #include "core/config_values.h"
+#include "core/slice.h"
 #include "route/types/budget_window.h"
 #include "route/types/cache.h"
 #include "route/types/guardrails.h"
@@ -37,7 +38,7 @@ struct budget_settings { /* -1: none */
 	int64_t unbounded_reserve_nusd; /* negative: the top-level setting holds; 0: none */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
-	uint32_t unlimited;      /* as in the limits, for the windows and then per_request_nusd */
+	uint32_t unlimited;      /* as in the limits, for the windows, per_request_nusd and the models */
 	unsigned model_count;
 	struct model_budget_settings *models;
 	char *time_zone; /* NULL: UTC */
@@ -126,6 +127,10 @@ struct team_settings {
 	struct budget_settings budget;
 	struct limit_settings limits;
 	struct strings models;
+	unsigned tag_count;
+	struct named_value *tags;
+	struct routing_preferences routing;
+	struct guardrails guardrails;
 	struct alert_settings alerts;
 	struct agent_settings agents;
 	struct team_user_settings {
@@ -179,7 +184,7 @@ struct key_settings {
 	struct routing_preferences routing;
 	struct guardrails guardrails;
 	bool people; /* It is derived from its team, for the people of an issuer's rule. */
-	/* The index of tenants sets this if the key's team has `models` or `users`. Otherwise it is NULL. */
+	/* The index of tenants sets this if a setting of the key's team applies to each call. Otherwise it is NULL. */
 	const struct team_settings *team_rules;
 	/* The admin API sets these, and they take precedence over the configuration file. */
 	bool disabled;
@@ -187,6 +192,30 @@ struct key_settings {
 	uint8_t previous_sha256[32];
 	uint64_t previous_until_ns; /* wall, when the secret before the last rotation expires; 0: there is none */
 };
+
+/* NULL: its team has no preferences. */
+static inline const struct routing_preferences *key_team_routing(const struct key_settings *key)
+{
+	return key->team_rules && key->team_rules->routing.given ? &key->team_rules->routing : NULL;
+}
+
+static inline bool tags_have(const struct named_value *tags, unsigned count, struct slice name, struct slice value)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (slice_equal(name, slice_of_string(tags[i].name)))
+			return slice_equal(value, slice_of_string(tags[i].value));
+	return false;
+}
+
+/* Whether the budget of `tag`, "name=value", holds all calls of the key. It does even if the team overrides the tag. */
+static inline bool key_counts_for_tag(const struct key_settings *key, struct slice tag)
+{
+	const struct team_settings *team = key->team_rules;
+	const struct slice name = slice_cut(&tag, '=');
+
+	return tags_have(key->tags, key->tag_count, name, tag) ||
+	       (team && tags_have(team->tags, team->tag_count, name, tag));
+}
 
 /* What an operator has given the key of its queue_weight. Only that weighs against other teams and workspaces. */
 static inline uint32_t key_granted_weight(const struct key_settings *key)

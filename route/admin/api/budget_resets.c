@@ -5,6 +5,7 @@
  */
 #include "route/admin/api/budgets.h"
 
+#include "route/serve/call/user.h"
 #include "core/json_write.h"
 #include "core/schema_value.h"
 #include "route/metering/limits/reset.h"
@@ -161,15 +162,22 @@ static bool refuse_unknown(struct request *request)
 		SLICE("id"));
 }
 
+/* Takes the scope, or its bound with the request's `match`. */
+static void take_budget(struct reset *reset, const struct budget_scope *scope)
+{
+	if (!reset->match)
+		reset->budget = *scope;
+	for (unsigned i = 0; scope->settings && reset->match && i < scope->settings->model_count; i++)
+		if (strcmp(scope->settings->models[i].match, reset->match) == 0)
+			reset->budget = limit_model_bound(scope, i);
+}
+
 static bool find_budget(struct reset *reset)
 {
 	const struct budget_scope *scope = admin_own_budget(&reset->owner);
 
-	if (scope && !reset->match)
-		reset->budget = *scope;
-	for (unsigned i = 0; scope && scope->settings && reset->match && i < scope->settings->model_count; i++)
-		if (strcmp(scope->settings->models[i].match, reset->match) == 0)
-			reset->budget = limit_model_bound(scope, i);
+	if (scope)
+		take_budget(reset, scope);
 	if (reset->budget.meter && reset->budget.limits_nusd[reset->window] >= 0 &&
 		(!reset->workspace || strcmp(reset->workspace, reset->owner.workspace) == 0))
 		return true;
@@ -411,6 +419,8 @@ static bool take_terms(struct reset *reset, const char *team_id)
 		return false;
 	user->terms = people_terms(&index->people, user->workspace, team_id, team, slice_of_string(reset->id),
 		reset->request->received_wall_ns);
+	if (reset->match)
+		return people_model_source(&user->terms, reset->match, reset->window) != SOURCE_NONE;
 	return user->terms.budget.nusd[reset->window] >= 0;
 }
 
@@ -443,7 +453,10 @@ static void on_user_opened(struct limit_user_opening *opening)
 	} else if (opening->binding.result < 0) {
 		request_refuse_memory(request);
 	} else {
-		reset->budget = limit_user_scope(opening->binding.user, &opening->binding.terms.budget);
+		const struct budget_scope scope =
+			limit_user_scope(opening->binding.user, &opening->binding.terms.budget);
+
+		take_budget(reset, &scope);
 		store(reset);
 	}
 	request_release(request);
@@ -473,8 +486,12 @@ static void start_for_user(struct reset *reset)
 		.binding_thread = worker->services->tenancy_thread,
 		.done = on_user_opened,
 		.is_shown = true};
-	if (reset->match || !check_label(slice_of_string(reset->id)) || !find_terms(reset)) {
+	if (!check_label(slice_of_string(reset->id)) || !find_terms(reset)) {
 		refuse_unknown(request);
+		return;
+	}
+	if (reset->match && !request_list_models(request, &reset->user.binding.terms)) {
+		request_refuse_memory(request);
 		return;
 	}
 	request_hold(request);

@@ -28,7 +28,8 @@ static void open_guard(struct request *request, const struct key_settings *key, 
 		key ? tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace))
 		    : NULL;
 	const struct guardrails *const levels[PII_CUSTOM_SETS_MAX] = {&request->settings->guardrails,
-		workspace ? &workspace->guardrails : NULL, key ? &key->guardrails : NULL};
+		workspace ? &workspace->guardrails : NULL, key && key->team_rules ? &key->team_rules->guardrails : NULL,
+		key ? &key->guardrails : NULL};
 
 	*guard = (struct guard){.arena = &request->arena,
 		.tools = guard_tools_open(request->worker->json),

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { PERSON_JSON_BYTES = 4096, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
+enum { PERSON_JSON_BYTES = 4096, BOUND_JSON_BYTES = 1280, CURSOR_BYTES = sizeof(uint64_t) + PEOPLE_KEY_BYTES };
 
 #define RANK_WITH_BUDGET (UINT64_C(1) << 63)
 #define WHOLE_BUDGET 1000000000
@@ -34,6 +34,7 @@ struct view {
 	const struct workspace_settings *workspace; /* NULL: it was deleted */
 	const struct budget_settings *budget;       /* in `terms`; NULL: none applies */
 	struct person_terms terms;
+	struct model_budget_settings models[PERSON_MODELS_MAX]; /* of the terms */
 	struct slice id;
 	char id_string[PEOPLE_KEY_BYTES];
 };
@@ -173,6 +174,7 @@ static void open_view(struct view *view, const struct people_page *page, const s
 	if (view->workspace)
 		view->terms = people_terms(&index->people, view->workspace, team ? team->id : NULL, team, view->id,
 			page->request->received_wall_ns);
+	people_list_models(&view->terms, view->models);
 	view->budget = view->terms.budget_source == SOURCE_NONE ? NULL : &view->terms.budget;
 }
 
@@ -228,11 +230,23 @@ static void print_amount(const struct view *view, const char *name, int64_t nusd
 		json_put_usd(json, name, nusd);
 }
 
-/* The members of a row of GET /admin/budgets. */
-static void print_window(const struct view *view, enum budget_window window, struct text *json)
+static struct user_standing bound_standing_of(const struct view *view, const char *match, enum budget_window window)
+{
+	const struct worker *worker = view->page->request->worker;
+
+	if (is_of_teams(view->page))
+		return (struct user_standing){0};
+	return limit_user_bound_standing(worker->limits->book, worker->services->store,
+		(struct user_bound){view->workspace->id, view->id_string, match}, window, span_of(view, window));
+}
+
+/* The members of a row of GET /admin/budgets. `bound` is NULL for their budget of all models. */
+static void print_window(const struct view *view, const struct model_budget_settings *bound, enum budget_window window,
+	struct text *json)
 {
 	const char *zone = view->workspace->users.budget.time_zone;
-	const struct user_standing standing = standing_of(view, window);
+	const struct user_standing standing =
+		bound ? bound_standing_of(view, bound->match, window) : standing_of(view, window);
 	const struct budget_span span = span_of(view, window);
 
 	json_put_object(json, NULL);
@@ -240,10 +254,10 @@ static void print_window(const struct view *view, enum budget_window window, str
 	json_put_text(json, "id", view->id);
 	json_put_text_or_null(json, "name", names_at(&view->page->seen.labels, view->seen->name));
 	json_put_text(json, "workspace", view->workspace_id);
-	json_put_null(json, "match");
+	json_put_string(json, "match", bound ? bound->match : NULL);
 	json_put_string(json, "time_zone", zone ? zone : "UTC");
 	json_put_string(json, "window", budget_window_name(window));
-	json_put_usd(json, "limit_usd", view->budget->nusd[window]);
+	json_put_usd(json, "limit_usd", (bound ? bound->nusd : view->budget->nusd)[window]);
 	print_amount(view, "spent_usd", standing.spent_nusd, json);
 	print_amount(view, "reserved_usd", standing.reserved_nusd, json);
 	print_amount(view, "unaccounted_usd", standing.unaccounted_nusd, json);
@@ -274,12 +288,27 @@ static bool is_disabled(const struct view *view)
 }
 
 /* Leaves the entry open, at its value. */
-static struct text *begin_in_force(const char *field, enum person_source source, struct text *json)
+static struct text *begin_in_force(const char *field, const char *match, enum person_source source, struct text *json)
 {
 	json_put_object(json, NULL);
 	json_put_string(json, "field", field);
+	if (match)
+		json_put_string(json, "match", match);
 	json_put_string(json, "source", person_source_names[source]);
 	return json_put(json, "value");
+}
+
+static void print_bound_in_force(
+	const struct person_terms *terms, const struct model_budget_settings *bound, struct text *json)
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		if (bound->nusd[window] < 0)
+			continue;
+		text_usd(begin_in_force(person_amount_names[window], bound->match,
+				 people_model_source(terms, bound->match, window), json),
+			bound->nusd[window]);
+		text_char(json, '}');
+	}
 }
 
 static void print_in_force(const struct view *view, struct text *json)
@@ -290,18 +319,26 @@ static void print_in_force(const struct view *view, struct text *json)
 	for (unsigned i = 0; view->budget && i < PERSON_AMOUNTS; i++) {
 		if (PERSON_AMOUNT(view->budget, i) < 0)
 			continue;
-		text_usd(begin_in_force(person_amount_names[i], terms->amount_sources[i], json),
+		text_usd(begin_in_force(person_amount_names[i], NULL, terms->amount_sources[i], json),
 			PERSON_AMOUNT(view->budget, i));
 		text_char(json, '}');
 	}
+	for (unsigned i = 0; i < terms->budget.model_count; i++)
+		print_bound_in_force(terms, &terms->budget.models[i], json);
 	for (unsigned i = 0; i < PERSON_LIMITS; i++) {
 		if (!PERSON_LIMIT(&terms->limits, i))
 			continue;
-		text_u64(begin_in_force(person_limit_names[i], terms->limit_sources[i], json),
+		text_u64(begin_in_force(person_limit_names[i], NULL, terms->limit_sources[i], json),
 			PERSON_LIMIT(&terms->limits, i));
 		text_char(json, '}');
 	}
 	text_char(json, ']');
+}
+
+static const struct person_settings *own_settings(const struct view *view)
+{
+	return people_find(&view->page->request->snapshot->keys->people,
+		(struct person_place){view->workspace_id, view->id, view->page->team});
 }
 
 static void print_person(const struct people_page *page, const struct entry *entry, struct text *json)
@@ -312,8 +349,7 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	struct view view;
 
 	open_view(&view, page, entry);
-	own = people_find(
-		&request->snapshot->keys->people, (struct person_place){view.workspace_id, view.id, page->team});
+	own = own_settings(&view);
 	if (etag)
 		etag_of_person(own, etag);
 	json_put_text(json, "workspace", view.workspace_id);
@@ -328,7 +364,11 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	json_put_array(json, "windows");
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		if (limits_window(&view, window))
-			print_window(&view, window, json);
+			print_window(&view, NULL, window, json);
+	for (unsigned i = 0; i < view.terms.budget.model_count; i++)
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+			if (view.models[i].nusd[window] >= 0)
+				print_window(&view, &view.models[i], window, json);
 	text_char(json, ']');
 }
 
@@ -414,15 +454,28 @@ static size_t find_entries(const struct people_page *page, struct entry *entries
 	return count;
 }
 
+static size_t own_model_count(const struct view *view)
+{
+	const struct person_settings *own = own_settings(view);
+
+	return own ? own->budget.model_count + own->afterwards.budget.model_count : 0;
+}
+
 /* A person's texts stand in their own members and in each window, and a byte may take six in JSON. */
 static size_t json_bytes(const struct people_page *page, const struct entry *entries, size_t count)
 {
 	size_t bytes = BASE64_BYTES(CURSOR_BYTES) + PERSON_JSON_BYTES;
 
-	for (const struct entry *entry = entries; entry < entries + count; entry++)
-		bytes += PERSON_JSON_BYTES +
-			 6 * (1 + BUDGET_WINDOWS) *
-				 (entry->position.key.size + names_at(&page->seen.labels, entry->seen->name).size);
+	for (const struct entry *entry = entries; entry < entries + count; entry++) {
+		size_t text_bytes =
+			6 * (entry->position.key.size + names_at(&page->seen.labels, entry->seen->name).size);
+		struct view view;
+
+		open_view(&view, page, entry);
+		bytes += PERSON_JSON_BYTES + (1 + BUDGET_WINDOWS) * text_bytes +
+			 view.terms.budget.model_count * BUDGET_WINDOWS * (BOUND_JSON_BYTES + text_bytes) +
+			 own_model_count(&view) * BOUND_JSON_BYTES;
+	}
 	return bytes;
 }
 

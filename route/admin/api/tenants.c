@@ -92,7 +92,7 @@ static struct slice unmatched_models(struct request *request, const struct tenan
 	enum { BODY_BYTES_MAX = 64 * 1024 };
 	struct json_parser *json = request->worker->json;
 	struct text items;
-	json_ref routing;
+	json_ref routing, users;
 
 	if ((ask->verb != TENANCY_CREATE && ask->verb != TENANCY_UPDATE) ||
 		(ask->kind != TENANT_KEY && ask->kind != TENANT_TEAM && ask->kind != TENANT_WORKSPACE) ||
@@ -105,6 +105,9 @@ static struct slice unmatched_models(struct request *request, const struct tenan
 	add_unmatched(request, routing, SLICE("allowed_models"), &items);
 	add_unmatched(request, routing, SLICE("blocked_models"), &items);
 	add_unmatched(request, json_member(json, 0, SLICE("budget")), SLICE("models"), &items);
+	users = json_member(json, 0, SLICE("users"));
+	if (json_is(json, users, JSON_OBJECT))
+		add_unmatched(request, json_member(json, users, SLICE("budget")), SLICE("models"), &items);
 	return text_or(&items, SLICE_NONE);
 }
 

@@ -46,7 +46,7 @@ static const struct {
 	{"A replay counts budgets in UTC, and without their model budgets.",
 		GLOBS("*budget.time_zone", "*budget.models*")},
 	{"Runs stop where they did.", GLOBS("keys.runs.*", "teams.people_key.runs.*")},
-	{"A call also keeps the tags that it had.", GLOBS("keys.tags", "teams.people_key.tags")},
+	{"A call also keeps the tags that it had.", GLOBS("keys.tags", "teams.tags", "teams.people_key.tags")},
 	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional")},
 };
 
@@ -104,8 +104,10 @@ static void note_workspace(
 	note_budget(uses, &workspace->users.budget);
 	for (unsigned i = 0; i < workspace->tag_budget_count; i++)
 		note_budget(uses, &workspace->tag_budgets[i].budget);
-	for (const struct team_settings *team; (team = tenant_walk_next(&teams));)
+	for (const struct team_settings *team; (team = tenant_walk_next(&teams));) {
 		note_budget(uses, &team->budget);
+		note_budget(uses, &team->users.budget);
+	}
 	for (const struct key_settings *key; (key = tenant_walk_next(&keys));)
 		note_budget(uses, &key->budget);
 }

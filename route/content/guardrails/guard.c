@@ -52,7 +52,7 @@ static void tighten_search(struct guard_policy *policy, const struct guardrails 
 	policy->rules.kinds |= level->pii_types;
 }
 
-/* A developer may change keys and endpoints, so those cannot loosen a search that is on. */
+/* A limited admin may change teams, keys and endpoints, so those cannot loosen a search that is on. */
 static void add_level(struct guard_policy *policy, const struct guardrails *level, unsigned place)
 {
 	if (place < ADMIN_LEVELS || (!policy->searches_requests && !policy->searches_answers))
@@ -83,7 +83,7 @@ static bool turns_search_on(const struct guardrails *level)
 	return level && (level->pii_detection > 0 || level->pii_responses > 0);
 }
 
-/* Allowed values loosen a search, so those of a key or an endpoint count only if no other level asks for one. */
+/* Allowed values loosen a search, so those below a workspace count only if no other level asks for one. */
 static bool may_allow_values(const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], unsigned level)
 {
 	for (unsigned other = 0; level >= ADMIN_LEVELS && other < PII_CUSTOM_SETS_MAX; other++)
@@ -139,7 +139,7 @@ void guard_block(struct guard *guard, const char *kind, const char *before, stru
 
 void guard_name_rule(struct guard *guard, unsigned level, const char *setting, int item)
 {
-	static const char *const owners[PII_CUSTOM_SETS_MAX] = {"", "workspace.", "key.", "endpoint."};
+	static const char *const owners[PII_CUSTOM_SETS_MAX] = {"", "workspace.", "team.", "key.", "endpoint."};
 	struct text rule = arena_text(guard->arena, RULE_BYTES_MAX);
 
 	text_append(&rule, owners[guard->policy.places[level]], "guardrails.", setting);

@@ -18,12 +18,7 @@ static void copy_budget(struct tenant *copy, const struct budget_settings *from)
 
 	*budget = *from;
 	budget->time_zone = copy_text(copy, from->time_zone);
-	budget->models =
-		from->model_count ? config_alloc(&copy->memory, from->model_count, sizeof(*from->models)) : NULL;
-	for (unsigned i = 0; budget->models && i < from->model_count; i++) {
-		budget->models[i] = from->models[i];
-		budget->models[i].match = copy_text(copy, from->models[i].match);
-	}
+	tenant_copy_models(copy, budget);
 }
 
 /* Copies the key's tags, up to TAGS_BYTES_MAX. No receipt has room for more of them. */

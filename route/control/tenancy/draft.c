@@ -500,7 +500,9 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		       check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
 		return draft_may_set_agents(d, &tenant->item.team, before) &&
-		       check_workspace(d, tenant->item.team.workspace);
+		       check_workspace(d, tenant->item.team.workspace) &&
+		       check_overrides(d, tenant, before, &tenant->item.team.routing, &(struct cache_overrides){0}) &&
+		       check_hooks(d, &tenant->item.team.guardrails);
 	case TENANT_WORKSPACE:
 		return check_workspace_fields(d, &tenant->item.workspace) &&
 		       check_top_up(d, &tenant->item.workspace, before) &&

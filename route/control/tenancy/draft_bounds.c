@@ -49,18 +49,22 @@ bool draft_may_set_agents(struct draft *d, const struct team_settings *after, co
 		"agents: these settings run commands on developers' machines, so only an owner may change or remove them.");
 }
 
-/* ---- what the workspace sets ---- */
+/* ---- what the workspace or the team sets ---- */
 
 struct comparison {
 	struct draft *draft;
 	char *memory; /* for two values */
-	const struct workspace_settings *workspace;
-	struct workspace_settings unset;
+	const struct tenant_shape *shape;
+	const void *above; /* a workspace or a team, as `shape` says */
+	union {
+		struct workspace_settings workspace;
+		struct team_settings team;
+	} unset;
 };
 
 /* One setting, at the four places that tell whether it is overridden anew. */
 struct places {
-	const char *after, *before, *workspace, *unset;
+	const char *after, *before, *above, *unset;
 };
 
 /* Whether the field has different values in the two structs. What is too long to print counts as different. */
@@ -84,22 +88,22 @@ static bool check_field(
 	snprintf(path, sizeof(path), "%.100s%s%.50s", parent, parent[0] ? "." : "", field->name);
 	if (field->type == SCHEMA_OBJECT) {
 		const struct places inner = {at.after + field->offset, at.before + field->offset,
-			at.workspace + field->offset, at.unset + field->offset};
+			at.above + field->offset, at.unset + field->offset};
 
 		for (unsigned i = 0; i < field->object->count; i++)
 			if (!check_field(c, path, &field->object->fields[i], inner))
 				return false;
 		return true;
 	}
-	if (!differ(c, field, at.workspace, at.unset) || !differ(c, field, at.after, at.unset) ||
+	if (!differ(c, field, at.above, at.unset) || !differ(c, field, at.after, at.unset) ||
 		!differ(c, field, at.after, at.before))
 		return true;
 	return draft_refuse(c->draft, 403, SLICE("out_of_bounds"), path,
-		"%s: the workspace sets this, and a limited admin cannot override it.", path);
+		"%s: the %s sets this, and a limited admin cannot override it.", path, c->shape->name);
 }
 
 /*
- * Refuses a change that overrides what the workspace has set. `after` and `before` are keys, endpoints or teams'
+ * Refuses a change that overrides what is set above it. `after` and `before` are keys, endpoints, teams or their
  * people_key, as `schema` says. `before` is NULL for a new one.
  */
 static bool check_overrides(
@@ -109,12 +113,15 @@ static bool check_overrides(
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		const struct schema_field *own = schema_find(schema, slice_of_string(names[i]));
-		struct schema_field field = *schema_find(&workspace_schema, slice_of_string(names[i]));
-		struct places at = {.workspace = (const char *)c->workspace + field.offset,
-			.unset = (const char *)&c->unset + field.offset};
+		const struct schema_field *above = schema_find(c->shape->schema, slice_of_string(names[i]));
+		struct schema_field field;
+		struct places at;
 
-		if (!own)
+		if (!own || !above)
 			continue;
+		field = *above;
+		at.above = (const char *)c->above + field.offset;
+		at.unset = (const char *)&c->unset + field.offset;
 		assert(own->object == field.object && own->size == field.size);
 		at.after = (const char *)after + own->offset;
 		at.before = before ? (const char *)before + own->offset : at.unset;
@@ -140,25 +147,51 @@ static bool check_endpoints(
 	return true;
 }
 
-static bool check_against_workspace(struct draft *d, const struct tenant *tenant, const void *before)
+/* False: refused. */
+static bool read_unset(struct comparison *c)
 {
+	struct draft *d = c->draft;
 	struct schema_walk walk = {.memory = &d->memory, .errors = &d->report, .warnings = &d->report, .quiet = true};
-	struct comparison c = {d, config_alloc(&d->memory, 2, VALUE_BYTES),
-		tenancy_item(
-			d->tenancy, TENANT_WORKSPACE, slice_of_string(tenant_workspace_of(d->shape, &tenant->item))),
-		{0}};
 
-	schema_read(&walk, &workspace_schema, NULL, &(struct config_node){0}, &c.unset);
+	memset(&c->unset, 0, sizeof(c->unset));
+	schema_read(&walk, c->shape->schema, NULL, &(struct config_node){0}, &c->unset);
 	if (d->memory.failed)
 		return draft_refuse_memory(d);
-	if (!c.workspace)
-		return refuse(d, "workspace");
+	return c->above || refuse(d, c->shape->name);
+}
+
+static bool check_team(
+	const struct comparison *c, const struct team_settings *after, const struct team_settings *before)
+{
+	return check_overrides(c, &team_schema, after, before) &&
+	       check_overrides(c, schema_find(&team_schema, SLICE("people_key"))->object, &after->people_key,
+		       before ? &before->people_key : NULL);
+}
+
+/* What a key brings from another team is new in this one. */
+static bool check_key_in_team(struct comparison *c, const struct key_settings *after, const struct key_settings *before)
+{
+	c->shape = &tenant_shapes[TENANT_TEAM];
+	c->above = tenancy_item(c->draft->tenancy, TENANT_TEAM, slice_of_string(after->team));
+	return read_unset(c) && check_overrides(c, tenant_shapes[TENANT_KEY].schema, after,
+					before && draft_same_text(before->team, after->team) ? before : NULL);
+}
+
+static bool check_against_above(struct draft *d, const struct tenant *tenant, const void *before)
+{
+	struct comparison c = {.draft = d,
+		.memory = config_alloc(&d->memory, 2, VALUE_BYTES),
+		.shape = &tenant_shapes[TENANT_WORKSPACE],
+		.above = tenancy_item(
+			d->tenancy, TENANT_WORKSPACE, slice_of_string(tenant_workspace_of(d->shape, &tenant->item)))};
+
+	if (!read_unset(&c))
+		return false;
 	if (tenant->kind == TENANT_KEY)
-		return check_overrides(&c, d->shape->schema, &tenant->item, before);
+		return check_overrides(&c, d->shape->schema, &tenant->item, before) &&
+		       (!d->ask->actor.bounds->of_teams || check_key_in_team(&c, &tenant->item.key, before));
 	if (tenant->kind == TENANT_TEAM)
-		return check_overrides(&c, schema_find(&team_schema, SLICE("people_key"))->object,
-			&tenant->item.team.people_key,
-			before ? &((const struct team_settings *)before)->people_key : NULL);
+		return check_team(&c, &tenant->item.team, before);
 	return check_endpoints(&c, &tenant->item.project, before);
 }
 
@@ -213,7 +246,7 @@ bool draft_check_bounds(struct draft *d, const struct tenant *tenant, const void
 	if (tenant->kind == TENANT_KEY && bounds->of_teams && !check_grants(d, &tenant->item.key, before))
 		return false;
 	return (tenant->kind != TENANT_KEY && tenant->kind != TENANT_PROJECT && tenant->kind != TENANT_TEAM) ||
-	       check_against_workspace(d, tenant, before);
+	       check_against_above(d, tenant, before);
 }
 
 /* ---- a new token ---- */

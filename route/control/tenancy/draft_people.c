@@ -75,7 +75,7 @@ bool draft_identify_person(struct draft *d, struct person_settings *person)
  */
 static struct config_node *tree_of(struct draft *d, const struct person_settings *held)
 {
-	enum { SETTINGS_BYTES = 4096 };
+	enum { SETTINGS_BYTES = 4096 + 2 * MODEL_BUDGETS_MAX * 512 };
 	struct text json =
 		text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
 	struct config_node *tree = NULL;
@@ -160,6 +160,12 @@ static struct tenant *read_patched(
 		return NULL;
 	if (keeps_lasting)
 		keep_lasting(held, tenancy_wall_ns(d->tenancy), &after->item.person);
+	tenant_copy_models(after, &after->item.person.afterwards.budget); /* they may be those of `held` */
+	if (after->memory.failed) {
+		tenant_give(&after);
+		draft_refuse_memory(d);
+		return NULL;
+	}
 	after->item.person.owner_birth_ns = named->owner_birth_ns;
 	after->item.person.disabled_by =
 		concerns_roles ? disabler_after(&d->ask->actor, disabler, after->item.person.disabled) : disabler;

@@ -149,8 +149,9 @@ bool draft_may_wait(struct draft *d)
 /* A change that adds no bytes is never too large, so a full key can be disabled. */
 static bool is_too_large(const struct tenant *after, const struct tenant *before)
 {
+	const struct team_settings *team = &after->item.team;
 	unsigned tag_count =
-		after->kind == TENANT_KEY ? after->item.key.tag_count : after->item.team.people_key.tag_count;
+		after->kind == TENANT_KEY ? after->item.key.tag_count : team->tag_count + team->people_key.tag_count;
 	size_t bytes = tenant_row_bytes(after);
 
 	return tag_count > STORED_TAGS_MAX || (bytes > TENANT_BYTES_MAX && bytes > tenant_row_bytes(before));

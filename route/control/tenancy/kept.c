@@ -18,11 +18,13 @@ enum {
 
 /* ---- one tenant ---- */
 
-/* Returns the budget of a key or a team, or NULL for any other kind. */
+/* Returns the budget of a key, a team or a person, or NULL for any other kind. */
 static const struct budget_settings *budget_of(const struct tenant *tenant)
 {
 	if (tenant->kind == TENANT_KEY)
 		return &tenant->item.key.budget;
+	if (tenant->kind == TENANT_PERSON)
+		return &tenant->item.person.budget;
 	return tenant->kind == TENANT_TEAM ? &tenant->item.team.budget : NULL;
 }
 

@@ -151,6 +151,16 @@ bool people_end_role_at(const struct people *people, struct person_place place, 
 	       (above && admin_outranks(above->offboarded_by, role, span));
 }
 
+static void lay_models(struct person_terms *terms, enum person_source source, const struct budget_settings *over)
+{
+	if (over->unlimited & UNLIMITED_MODELS) {
+		memset(terms->with_models, 0, sizeof(terms->with_models));
+		terms->model_entry_count = 0;
+	}
+	terms->with_models[source] = over;
+	terms->model_entry_count += over->model_count;
+}
+
 /* A field that is unlimited is none in `over`, so it is taken like any other. */
 static void lay_budget(struct person_terms *terms, enum person_source source, const struct budget_settings *over)
 {
@@ -166,6 +176,7 @@ static void lay_budget(struct person_terms *terms, enum person_source source, co
 		terms->budget.reserve_output_tokens = over->reserve_output_tokens;
 		terms->budget.reserve_output_set = true;
 	}
+	lay_models(terms, source, over);
 	terms->has_budget_in_team |= source == SOURCE_OWN_IN_TEAM;
 	terms->budget_source = SOURCE_NONE;
 	for (unsigned i = 0; i < PERSON_AMOUNTS; i++)
@@ -214,6 +225,10 @@ struct person_terms people_terms(const struct people *people, const struct works
 	struct person_terms terms;
 
 	terms.budget = users->budget;
+	terms.budget.model_count = 0;
+	memset(terms.with_models, 0, sizeof(terms.with_models));
+	terms.with_models[SOURCE_WORKSPACE] = &users->budget;
+	terms.model_entry_count = users->budget.model_count;
 	terms.limits = users->limits;
 	terms.budget_source = budget_is_set(&users->budget) ? SOURCE_WORKSPACE : SOURCE_NONE;
 	terms.limits_source = limits_are_set(&users->limits) ? SOURCE_WORKSPACE : SOURCE_NONE;
@@ -228,6 +243,50 @@ struct person_terms people_terms(const struct people *people, const struct works
 		lay_own(&terms, SOURCE_OWN, find_own(people, SOURCE_OWN, workspace->id, team_id, user), wall_ns);
 	}
 	return terms;
+}
+
+/* Returns the index of the entry with that match, or else `count`. */
+static unsigned find_model(const struct model_budget_settings *models, unsigned count, const char *match)
+{
+	unsigned i = 0;
+
+	while (i < count && strcmp(models[i].match, match) != 0)
+		i++;
+	return i;
+}
+
+void people_list_models(struct person_terms *terms, struct model_budget_settings *memory)
+{
+	unsigned count = 0;
+
+	for (enum person_source source = 0; source < SOURCE_NONE; source++) {
+		const struct budget_settings *budget = terms->with_models[source];
+
+		for (unsigned i = 0; budget && i < budget->model_count; i++) {
+			const struct model_budget_settings *entry = &budget->models[i];
+			unsigned at = find_model(memory, count, entry->match);
+
+			if (at == count)
+				memory[count++] = *entry;
+			for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+				if (memory[at].nusd[window] < 0)
+					memory[at].nusd[window] = entry->nusd[window];
+		}
+	}
+	terms->budget.models = memory;
+	terms->budget.model_count = count;
+}
+
+enum person_source people_model_source(const struct person_terms *terms, const char *match, enum budget_window window)
+{
+	for (enum person_source source = 0; source < SOURCE_NONE; source++) {
+		const struct budget_settings *budget = terms->with_models[source];
+		unsigned at = budget ? find_model(budget->models, budget->model_count, match) : 0;
+
+		if (budget && at < budget->model_count && budget->models[at].nusd[window] >= 0)
+			return source;
+	}
+	return SOURCE_NONE;
 }
 
 /* ---- versions ---- */

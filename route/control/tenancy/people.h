@@ -47,6 +47,13 @@ static inline struct person_terms people_terms_with_key(const struct people *peo
 	return people_terms(people, workspace, key->team, key->team_rules, user, wall_ns);
 }
 
+/*
+ * Fills in terms->budget.models: an entry for each `match`, in which each window has the first source's amount.
+ * `memory` has room for terms->model_entry_count entries.
+ */
+void people_list_models(struct person_terms *terms, struct model_budget_settings *memory);
+enum person_source people_model_source(const struct person_terms *terms, const char *match, enum budget_window window);
+
 /* A header need not be UTF-8, but the admin API knows an id only as JSON lists it. `listed` is empty at first. */
 struct text;
 struct slice person_id_as_listed(struct slice user, struct text *listed);

@@ -87,6 +87,8 @@ void references_of_tenant(enum tenant_kind kind, const void *item, reference_vis
 		refer(&from, "team", REFERS_TO_TEAM, key->team);
 		walk_overrides(&from, &key->routing, &key->cache);
 	}
+	if (kind == TENANT_TEAM)
+		walk_overrides(&from, &((const struct team_settings *)item)->routing, &(struct cache_overrides){0});
 	if (kind == TENANT_CONNECTION)
 		refer(&from, "provider", REFERS_TO_PROVIDER, ((const struct connection_settings *)item)->provider);
 	for (unsigned i = 0; kind == TENANT_PROJECT && i < project->endpoint_count; i++)

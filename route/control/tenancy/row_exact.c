@@ -114,8 +114,53 @@ static void print_person_row(const struct person_settings *person, struct text *
 			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }
 
+/*
+ * Release 0.6.0 cannot read a row in which a person's budget has `models`, and would miss all later changes of it. It
+ * keeps a member that it does not know, so rows call that list `bounds`. They have it even if it is empty, or the
+ * earlier list would be restored like any unknown member.
+ */
+static void rename_models(enum tenant_kind kind, struct text *json, size_t from)
+{
+	const struct slice owner = kind == TENANT_PERSON ? SLICE("\"budget\":{") : SLICE("\"users\":{");
+	const struct slice shown = SLICE("\"models\":["), stored = SLICE("\"bounds\":[");
+	char *at = json->full ? NULL : memmem(json->data + from, json->size - from, owner.data, owner.size);
+
+	if (at)
+		at = memmem(at, (size_t)(json->data + json->size - at), shown.data, shown.size);
+	if (at)
+		memcpy(at, stored.data, stored.size);
+}
+
+static bool has_persons_budget(enum tenant_kind kind)
+{
+	return kind == TENANT_PERSON || kind == TENANT_TEAM || kind == TENANT_WORKSPACE;
+}
+
+static struct config_node *map_in(const struct config_node *map, struct slice name)
+{
+	const struct config_entry *entry = map && map->kind == CONFIG_MAP ? json_config_find(map, name) : NULL;
+
+	return entry && entry->value->kind == CONFIG_MAP ? entry->value : NULL;
+}
+
+void row_exact_find_models(enum tenant_kind kind, struct config_node *settings)
+{
+	struct config_node *budget =
+		map_in(kind == TENANT_PERSON ? settings : map_in(settings, SLICE("users")), SLICE("budget"));
+	struct config_entry *stored =
+		budget && has_persons_budget(kind) ? json_config_find(budget, SLICE("bounds")) : NULL;
+	struct config_entry *empty = stored ? json_config_find(budget, SLICE("models")) : NULL; /* 0.6.0 adds it */
+
+	if (empty)
+		json_config_unlink(budget, empty);
+	if (stored)
+		stored->key->text = SLICE("models");
+}
+
 void row_exact_print(const struct tenant *tenant, struct text *json)
 {
+	const size_t from = json->size;
+
 	if (tenant->kind == TENANT_KEY)
 		row_exact_print_key(&tenant->item.key, json);
 	else if (tenant->kind == TENANT_TOKEN && admin_bounds_ids(&tenant->item.token.bounds)->count)
@@ -124,6 +169,8 @@ void row_exact_print(const struct tenant *tenant, struct text *json)
 		print_person_row(&tenant->item.person, json);
 	else
 		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
+	if (has_persons_budget(tenant->kind))
+		rename_models(tenant->kind, json, from);
 	if (tenant->kind == TENANT_PERSON && tenant->item.person.disabled_by) {
 		text_literal(json, "},\"exact\":{");
 		schema_print_members(&person_exact_schema, &tenant->item.person, json);

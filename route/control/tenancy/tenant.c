@@ -257,6 +257,8 @@ const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned
 		return index < project->endpoint_count ? &project->endpoints[index].guardrails : NULL;
 	if (tenant->kind == TENANT_KEY && index == 0)
 		return &tenant->item.key.guardrails;
+	if (tenant->kind == TENANT_TEAM && index == 0)
+		return &tenant->item.team.guardrails;
 	return tenant->kind == TENANT_WORKSPACE && index == 0 ? &tenant->item.workspace.guardrails : NULL;
 }
 
@@ -281,6 +283,17 @@ void tenant_person_id(const struct person_settings *person, char id[static PERSO
 	char memory[PERSON_PLACE_BYTES];
 
 	print_digest(person_place_print(person_place_of(person), memory), id);
+}
+
+void tenant_copy_models(struct tenant *tenant, struct budget_settings *budget)
+{
+	const struct model_budget_settings *from = budget->models;
+
+	budget->models = budget->model_count ? config_alloc(&tenant->memory, budget->model_count, sizeof(*from)) : NULL;
+	for (unsigned i = 0; budget->models && i < budget->model_count; i++) {
+		budget->models[i] = from[i];
+		budget->models[i].match = config_copy(&tenant->memory, slice_of_string(from[i].match));
+	}
 }
 
 void tenant_settle(struct tenant *tenant)
@@ -403,6 +416,7 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 
 	if (!settings || !meta)
 		return NULL;
+	row_exact_find_models(kind, settings->value);
 	unknown_settings_take(&unknown, tenant_shapes[kind].schema, settings->value, document);
 	unknown_settings_take(&unknown, &tenant_meta_schema, meta->value, document);
 	tenant = read_settings(kind, settings->value, reading);

@@ -156,6 +156,8 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 struct tenant *tenant_read_change(
 	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, const struct tenant *before);
 void tenant_settle(struct tenant *tenant); /* fills in what its settings repeat of id and meta; has its patterns compiled */
+/* Moves the budget's `models` into the tenant's memory, which may then have failed. */
+void tenant_copy_models(struct tenant *tenant, struct budget_settings *budget);
 const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index); /* NULL: it has no more */
 struct tenant *tenant_borrow(struct tenant *tenant);
 void tenant_give(struct tenant **tenant);

@@ -190,12 +190,13 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
 
-/* Whether the team restricts models, or has a budget or limits for its people. `team` may be NULL. */
+/* Whether the team has a setting that each call of its keys has to read. `team` may be NULL. */
 static bool has_rules_for_keys(const struct team_settings *team)
 {
 	if (!team)
 		return false;
-	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 ||
+	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 || team->tag_count ||
+	       team->routing.given || guardrails_are_given(&team->guardrails) ||
 	       person_budget_is_given(&team->users.budget) || person_limits_are_given(&team->users.limits);
 }
 

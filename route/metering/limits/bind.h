@@ -23,6 +23,7 @@ struct limit_entry {
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
 	uint32_t user_count, person_count; /* of a workspace, in its user without a name; people are users too */
+	uint32_t bound_count;              /* likewise: the meters of its users' bounds by model */
 	enum budget_place budget_place;
 	budget_calendar_slot calendar; /* of its budget and that one's bounds; of all users in the one without a name */
 	struct {
@@ -145,7 +146,10 @@ bool limit_bind_meter(const struct limit_binding *binding, struct limit_entry *e
 /* What the committed receipts of a budget in the workspace of binding->key come to, in the window of `moment`. */
 int64_t limit_spend_nusd(const struct limit_binding *binding, const struct limit_entry *entry,
 	enum budget_window window, uint32_t moment);
-/* The part of that whose receipts do not name its account. A commit during the call can only make it too low. */
+/* The same from the quarter `start` on, of the receipts that name this account. */
+int64_t limit_marked_nusd(const struct limit_binding *binding, uint64_t name, uint32_t start, uint32_t day);
+/* The part of limit_spend_nusd() whose receipts do not name its account. A commit during the call can only make it too
+ * low. */
 int64_t limit_unmarked_nusd(const struct limit_binding *binding, const struct limit_entry *entry,
 	enum budget_window window, uint32_t moment);
 /* Whether it has receipts in those days that do not name its account. Those of a user are the whole workspace's. */
@@ -154,6 +158,10 @@ bool limit_has_unmarked_spend(const struct limit_binding *binding, const struct 
 
 /* bind_models.c: gives each bound by model a meter, in the list of the parent's. False: memory is out. */
 bool limit_bind_models(const struct limit_binding *binding, const struct budget_scope *parent);
+struct budget_meter *limit_find_bound(const struct budget_meter *parent, const char *match); /* NULL: it has none */
+/* The id of a bound's entry. `scope` is the id of the key, team or workspace, or the user's name. */
+const char *limit_bound_id(
+	char memory[static NAME_BYTES_MAX], enum budget_place place, const char *scope, const char *match);
 
 /* bind.c: these fill in a workspace's parts, and point binding->subject to them if there are any. */
 bool limit_bind_balance(struct limit_binding *binding, struct limit_balance *balance);

@@ -72,6 +72,11 @@ static int64_t spend_before_nusd(const struct limit_binding *b, uint64_t name, u
 	return nusd;
 }
 
+int64_t limit_marked_nusd(const struct limit_binding *b, uint64_t name, uint32_t start, uint32_t day)
+{
+	return account_spend_nusd(b, name, start / BUDGET_QUARTERS_A_DAY, day) - spend_before_nusd(b, name, start);
+}
+
 /* A tag has no counter on a day with too many tags, and receipts from before its budget do not name its account. */
 static int64_t tag_budget_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, uint32_t from_day, uint32_t to_day)
@@ -187,9 +192,7 @@ static void begin_marking(const struct limit_binding *b, struct limit_entry *ent
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
 		uint32_t period = budget_period_at(meter, window, moment);
-		int64_t marked_nusd =
-			account_spend_nusd(b, entry->hash, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment)) -
-			spend_before_nusd(b, entry->hash, start);
+		int64_t marked_nusd = limit_marked_nusd(b, entry->hash, start, budget_utc_day(moment));
 
 		entry->recount.unmarked_nusd[window] = meter->accounts->of[window][period & 1].used_nusd - marked_nusd;
 	}
@@ -322,25 +325,13 @@ static bool add_budgets(struct limit_binding *b)
 
 /* ---- the key ---- */
 
-static bool has_tag(const struct key_settings *key, const char *tag)
-{
-	for (unsigned i = 0; i < key->tag_count; i++) {
-		size_t bytes = strlen(key->tags[i].name);
-
-		if (strncmp(tag, key->tags[i].name, bytes) == 0 && tag[bytes] == '=' &&
-			strcmp(tag + bytes + 1, key->tags[i].value) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* Which of the workspace's tag budgets hold all requests of the key, as bits. */
 static uint32_t own_tags(const struct key_settings *key, const struct workspace_settings *workspace)
 {
 	uint32_t tags = 0;
 
 	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
-		if (has_tag(key, workspace->tag_budgets[t].tag))
+		if (key_counts_for_tag(key, slice_of_string(workspace->tag_budgets[t].tag)))
 			tags |= 1u << t;
 	return tags;
 }
@@ -348,11 +339,12 @@ static uint32_t own_tags(const struct key_settings *key, const struct workspace_
 bool limit_key_has_own(
 	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace)
 {
+	const struct key_settings without_team = {.tags = key->tags, .tag_count = key->tag_count};
 	const struct limit_entry *entry;
 
 	if (limit_settings_any(&key->limits) || budget_has_amount(key->budget.nusd) ||
 		key->budget.per_request_nusd >= 0 || key->budget.model_count ||
-		key->budget.unbounded_reserve_nusd > 0 || own_tags(key, workspace))
+		key->budget.unbounded_reserve_nusd > 0 || own_tags(&without_team, workspace))
 		return true;
 	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
 	return entry && entry->budget; /* which goes on counting, since the budget may come back */

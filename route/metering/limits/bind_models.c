@@ -7,29 +7,51 @@
 
 #include <assert.h>
 
+enum { USER_MARK_BYTES = 2 };
+
+struct budget_meter *limit_find_bound(const struct budget_meter *parent, const char *match)
+{
+	struct budget_meter *meter = parent->bounds;
+
+	while (meter && strcmp(meter->match, match) != 0)
+		meter = meter->bounds;
+	return meter;
+}
+
 static struct budget_scope scope_of(const struct budget_scope *parent, const struct model_budget_settings *bound)
 {
-	struct budget_scope scope = {
-		.meter = parent->meter->bounds, .limits_nusd = BUDGET_AMOUNTS(bound->nusd), .place = parent->place};
-
-	while (scope.meter && strcmp(scope.meter->match, bound->match) != 0)
-		scope.meter = scope.meter->bounds;
-	return scope;
+	return (struct budget_scope){.meter = limit_find_bound(parent->meter, bound->match),
+		.limits_nusd = BUDGET_AMOUNTS(bound->nusd),
+		.place = parent->place,
+		.name = parent->name};
 }
 
 /*
- * Returns the entry of a model budget, whose id is SCOPE:MATCH. No id of a scope has a colon, so this is no other
- * entry's. Alerts name the bound by it.
+ * A model budget's id is SCOPE:MATCH, and alerts name it so. Only a user's name may have a colon. So the id of their
+ * entry begins with a mark: a byte that no name has, and the name's length.
  */
+const char *limit_bound_id(
+	char memory[static NAME_BYTES_MAX], enum budget_place place, const char *scope, const char *match)
+{
+	struct text id = text_over(memory, NAME_BYTES_MAX - 1);
+
+	if (place == BUDGET_USER) {
+		text_char(&id, '\n');
+		text_char(&id, (char)strlen(scope));
+	}
+	text_append(&id, scope, ":", match);
+	memory[id.size] = '\0';
+	return memory;
+}
+
 static struct limit_entry *entry_of(const struct limit_binding *b, const struct budget_scope *parent, const char *match)
 {
-	char memory[NAME_BYTES_MAX] = "";
-	struct text id = text_over(memory, sizeof(memory) - 1);
+	const char *scope = parent->place == BUDGET_WORKSPACE ? b->key->workspace : parent->meter->id;
+	char memory[NAME_BYTES_MAX];
 
-	assert(parent->place <= BUDGET_WORKSPACE); /* the settings of other scopes have no bounds */
-	text_string(&id, parent->place == BUDGET_WORKSPACE ? b->key->workspace : parent->meter->id);
-	text_append(&id, ":", match);
-	return limit_entry_of(b->book, NULL, scope_kinds[parent->place].budget_entry, b->key->workspace, memory);
+	assert(parent->place <= BUDGET_WORKSPACE || parent->place == BUDGET_USER); /* no other scope has bounds */
+	return limit_entry_of(b->book, NULL, scope_kinds[parent->place].budget_entry, b->key->workspace,
+		limit_bound_id(memory, parent->place, scope, match));
 }
 
 bool limit_bind_models(const struct limit_binding *b, const struct budget_scope *parent)
@@ -41,10 +63,12 @@ bool limit_bind_models(const struct limit_binding *b, const struct budget_scope 
 		bool is_listed = scope.meter != NULL;
 
 		if (!entry || !limit_bind_meter(b, entry, &scope, parent->meter->calendar,
-				      strchr(limit_entry_id(entry), ':') + 1))
+				      strchr(limit_entry_id(entry), '\0') - strlen(bound->match)))
 			return false;
 		if (is_listed)
 			continue;
+		if (parent->place == BUDGET_USER)
+			scope.meter->id = limit_entry_id(entry) + USER_MARK_BYTES;
 		scope.meter->bounds = parent->meter->bounds;
 		parent->meter->bounds = scope.meter;
 	}
@@ -58,8 +82,12 @@ struct budget_scope limit_model_bound(const struct budget_scope *parent, unsigne
 
 static void add_bound(struct limit_subject *joined, const struct budget_scope *parent, unsigned index)
 {
+	const struct budget_scope bound = limit_model_bound(parent, index);
+
+	if (!bound.meter) /* A replay binds none of a user's, and a batch gets a new one with its next poll. */
+		return;
 	joined->budgets[joined->budget_count + 1] = joined->budgets[joined->budget_count]; /* the balance */
-	joined->budgets[joined->budget_count++] = limit_model_bound(parent, index);
+	joined->budgets[joined->budget_count++] = bound;
 	if (!joined->has_budget)
 		joined->reserve_output_tokens = budget_set_output_tokens(parent->settings);
 	joined->has_budget = true;

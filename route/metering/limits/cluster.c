@@ -301,13 +301,15 @@ static bool report_user(const struct limit_binding *b, struct limit_entry *user)
 
 bool limit_notify_budget(const struct limit_binding *b, const struct budget_scope *scope, bool is_new)
 {
-	struct limit_entry *user = scope->place == BUDGET_USER
+	struct limit_entry *user = scope->place == BUDGET_USER && !scope->meter->match
 					   ? limit_entry_find(b->book, LIMIT_USER, b->workspace->id, scope->meter->id)
 					   : NULL;
 	uint32_t moment = budget_moment(clock_wall_ns());
 
 	if (is_new && !name_row(b, scope))
 		return false;
+	if (scope->place == BUDGET_USER && scope->meter->match) /* its limits vary by call too */
+		return !is_new || limit_report_spend(b, scope->meter, user_windows_of(scope->limits_nusd));
 	if (user && limit_user_watched(user) & USER_VARIES)
 		return report_user(b, user);
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {

@@ -23,6 +23,7 @@ static void add_budgets(struct limit_subject *joined, const struct limit_subject
 		joined->budgets[joined->budget_count++] = endpoint->budgets[i];
 	}
 	joined->unbounded_reserve_nusd = MAX(joined->unbounded_reserve_nusd, endpoint->unbounded_reserve_nusd);
+	joined->bounds_models |= endpoint->bounds_models;
 	joined->reserve_unset |= endpoint->reserve_unset;
 	joined->reserve_zero |= endpoint->reserve_zero;
 	if (!endpoint->has_budget)

@@ -268,12 +268,14 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 
 void limit_count_over_budget(const struct limit_request *request)
 {
-	if (request->answer.budget.cause != BUDGET_SPENT)
+	const struct budget_refusal *refusal = &request->answer.budget;
+
+	if (refusal->cause != BUDGET_SPENT)
 		metric_add(&request->shard->metrics.unreachable, 1);
-	else if (request->answer.budget.place == BUDGET_BALANCE)
+	else if (refusal->place == BUDGET_BALANCE)
 		metric_add(&request->shard->metrics.balance_refusals, 1);
 	else
-		metric_add(&request->shard->metrics.budget_refusals[request->answer.budget.window], 1);
+		metric_add(&request->shard->metrics.budget_refusals[refusal->place][refusal->window], 1);
 }
 
 static void note(struct limit_request *request)

@@ -7,17 +7,9 @@ static const char *kind_label(unsigned kind)
 	return limit_kind_name(kind);
 }
 
-static const char *window_label(unsigned window)
-{
-	return budget_window_name(window);
-}
-
 static const struct metrics_row rows[] = {
 	{"tollgate_limit_refusals_total", METRICS_COUNTER, "Calls refused with 429, by the limit that was reached.",
 		offsetof(struct limit_metrics, refusals), "kind", kind_label, LIMIT_KINDS},
-	{"tollgate_budget_refusals_total", METRICS_COUNTER,
-		"Calls that a budget refused, not counting per_request_usd and runs' budgets.",
-		offsetof(struct limit_metrics, budget_refusals), "window", window_label, BUDGET_WINDOWS},
 	{"tollgate_balance_refusals_total", METRICS_COUNTER,
 		"Calls refused with 402 for want of a workspace's balance.",
 		.offset = offsetof(struct limit_metrics, balance_refusals)},
@@ -39,6 +31,21 @@ static const struct metrics_row rows[] = {
 		.offset = offsetof(struct limit_metrics, addresses_shared)},
 };
 
+static void print_budget_refusals(struct metrics_shards shards, struct text *text)
+{
+	metrics_print_head(text, "tollgate_budget_refusals_total", METRICS_COUNTER,
+		"Calls that a budget refused, not counting per_request_usd and runs' budgets.");
+	for (enum budget_place place = 0; place < BUDGET_PLACES; place++) {
+		for (enum budget_window window = 0; place != BUDGET_BALANCE && window < BUDGET_WINDOWS; window++) {
+			size_t offset = offsetof(struct limit_metrics, budget_refusals) +
+					(place * BUDGET_WINDOWS + window) * sizeof(metric);
+
+			text_append(text, "tollgate_budget_refusals_total{scope=\"", budget_scope_name(place),
+				"\",window=\"", budget_window_name(window), "\"} ", metrics_sum(shards, offset), "\n");
+		}
+	}
+}
+
 static void print_unaccounted(const struct limit_book *book, struct text *text)
 {
 	int64_t sums_nusd[BUDGET_PLACES];
@@ -56,5 +63,6 @@ static void print_unaccounted(const struct limit_book *book, struct text *text)
 void limit_metrics_print(struct metrics_shards shards, const struct limit_book *book, struct text *text)
 {
 	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	print_budget_refusals(shards, text);
 	print_unaccounted(book, text);
 }

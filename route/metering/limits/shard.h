@@ -17,7 +17,7 @@ struct limit_table;
 
 struct limit_metrics {
 	metric refusals[LIMIT_KINDS];
-	metric budget_refusals[BUDGET_WINDOWS];
+	metric budget_refusals[BUDGET_PLACES][BUDGET_WINDOWS];
 	metric balance_refusals;
 	metric unreachable;         /* calls refused because their money is out of reach */
 	metric budget_overruns;     /* calls that cost more than was reserved for them */

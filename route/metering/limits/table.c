@@ -89,7 +89,7 @@ static bool bind_users(const struct limit_binding *b, struct group *group)
 		return false;
 	if (CONFIG(CLUSTER) && b->book->cluster)
 		return limit_notify_workspace(b) &&
-		       user_reports_watch_default(b, user_windows_of(b->workspace->users.budget.nusd));
+		       user_reports_watch_default(b, user_windows_of_budget(&b->workspace->users.budget));
 	return user_leftovers_bind(b);
 }
 
@@ -132,12 +132,12 @@ bool limit_bind_team(const struct limit_binder *binder, const struct team_settin
 		return limit_unbind_team(binder->table, team);
 	b.workspace = workspace->workspace;
 	if (CONFIG(CLUSTER) && b.book->cluster && person_budget_is_given(&team->users.budget) &&
-		!user_reports_watch_default(&b, USER_VARIES | user_windows_of(team->users.budget.nusd)))
+		!user_reports_watch_default(&b, USER_VARIES | user_windows_of_budget(&team->users.budget)))
 		return false;
 	group = calloc(1, sizeof(*group));
 	if (!group)
 		return false;
-	group->anybody = (struct key_settings){.workspace = team->workspace, .team = team->id};
+	group->anybody = (struct key_settings){.workspace = team->workspace, .team = team->id, .team_rules = team};
 	b.subject = &group->subject;
 	b.key = &group->anybody;
 	b.team = team;

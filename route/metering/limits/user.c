@@ -95,9 +95,11 @@ static enum room room_for(const struct limit_user_binding *binding, const struct
 	uint64_t taken = binding->is_person ? all->person_count : all->user_count - all->person_count;
 	uint64_t max = binding->workspace->users.count_max;
 
-	if (book->places.max)
-		max = MIN(max,
-			share_of(book->places.max, book->places.taken, taken) / (RESERVE_PARTS + 1) * RESERVE_PARTS);
+	if (book->places.max) {
+		uint64_t share = share_of(book->places.max, book->places.taken, taken + all->bound_count);
+
+		max = MIN(max, (share - MIN(share, all->bound_count)) / (RESERVE_PARTS + 1) * RESERVE_PARTS);
+	}
 	if (taken < max)
 		return ROOM_FREE;
 	return !binding->is_person && fits_reserve(book, binding->key, max) ? ROOM_IN_RESERVE : ROOM_NONE;
@@ -137,6 +139,29 @@ static int find_room(const struct limit_user_binding *binding, struct limit_entr
 	return 0;
 }
 
+/* Counts the budget's bounds by model for which the user has no meter. `user` may be NULL. */
+static unsigned missing_bound_count(const struct limit_entry *user, const struct budget_settings *budget)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < budget->model_count; i++)
+		count += !user || !limit_find_bound(user->budget, budget->models[i].match);
+	return count;
+}
+
+bool limit_user_has_bounds(const struct limit_entry *user, const struct budget_settings *budget)
+{
+	return missing_bound_count(user, budget) == 0;
+}
+
+/* A bound's meter takes as much memory as a user's, but no place of `users.max`. */
+static bool fit_bounds(const struct limit_book *book, const struct limit_entry *all, unsigned count)
+{
+	uint64_t own = (uint64_t)all->user_count + all->bound_count;
+
+	return !count || !book->places.max || own + count <= share_of(book->places.max, book->places.taken, own);
+}
+
 /* ---- meters ---- */
 
 /* Finds or creates a user's entry, and binds its rate limits and budget. NULL: out of memory. */
@@ -162,10 +187,7 @@ static struct limit_entry *bind_meters(const struct limit_user_binding *binding,
 	return limit_bind_budget(&b, BUDGET_USER, binding->name, &binding->terms.budget) ? user : NULL;
 }
 
-/*
- * Notes the team of a user's first call, and makes room for what their alerts name. If memory runs out, the team is not
- * known.
- */
+/* Notes the team of a user's first call. If memory runs out, the team is not known. */
 static void note_call(struct limit_entry *user, const struct limit_user_binding *binding)
 {
 	if (user->user.stage == LIMIT_USER_METERED) {
@@ -173,11 +195,17 @@ static void note_call(struct limit_entry *user, const struct limit_user_binding 
 		user->user.first_signed_in = binding->is_person;
 		user->user.stage = LIMIT_USER_PLACED;
 	}
-	if (!budget_has_amount(binding->terms.budget.nusd))
-		return;
+	if (budget_has_amount(binding->terms.budget.nusd))
+		user->user.stage = LIMIT_USER_KEPT;
+}
+
+/* Makes room for what the alerts of the user's budgets name. If memory runs out, they name nothing. */
+static void share_caller(struct limit_entry *user)
+{
 	if (!user->user.caller)
-		user->budget->caller = user->user.caller = calloc(1, sizeof(*user->user.caller));
-	user->user.stage = LIMIT_USER_KEPT;
+		user->user.caller = calloc(1, sizeof(*user->user.caller));
+	for (struct budget_meter *meter = user->budget; meter; meter = meter->bounds)
+		meter->caller = user->user.caller;
 }
 
 void limit_user_note_caller(const struct limit_entry *user, const char *team, const char *name)
@@ -201,15 +229,24 @@ void limit_user_bind(struct limit_user_binding *binding)
 	const struct limit_entry *known = limit_user_find(binding->book, workspace, binding->name);
 	_Atomic(struct limit_entry *) *bucket =
 		&binding->book->users[bucket_of(binding->book, workspace, binding->name)];
+	unsigned bound_count = binding->store ? missing_bound_count(known, &binding->terms.budget) : 0;
 
-	binding->result = all ? find_room(binding, all, known) : -ENOMEM;
+	if (!all)
+		binding->result = -ENOMEM;
+	else
+		binding->result =
+			fit_bounds(binding->book, all, bound_count) ? find_room(binding, all, known) : -EDQUOT;
 	if (binding->result < 0)
 		return;
+	all->bound_count += bound_count;
+	binding->book->places.taken += bound_count;
 	binding->user = bind_meters(binding, all);
 	if (!binding->user) {
 		binding->result = -ENOMEM;
 		return;
 	}
+	if (binding->user->budget->bounds || (binding->key && budget_has_amount(binding->terms.budget.nusd)))
+		share_caller(binding->user);
 	if (binding->key)
 		note_call(binding->user, binding);
 	if (known)
@@ -226,7 +263,8 @@ static void show_at_cluster(struct letter *message)
 	struct limit_book *book = opening->binding.book;
 
 	assert_on_shard(cluster_thread(book->cluster));
-	limit_show_spend(book, opening->binding.user->budget);
+	for (const struct budget_meter *meter = opening->binding.user->budget; meter; meter = meter->bounds)
+		limit_show_spend(book, meter);
 	shard_send(opening->shard, message, on_opened, cluster_thread(book->cluster));
 }
 
@@ -303,7 +341,8 @@ struct budget_scope limit_user_scope(const struct limit_entry *user, const struc
 	return (struct budget_scope){.meter = user->budget,
 		.limits_nusd = BUDGET_AMOUNTS(budget->nusd),
 		.place = BUDGET_USER,
-		.name = limit_entry_id(user)};
+		.name = limit_entry_id(user),
+		.settings = budget->model_count && user->budget->bounds ? budget : NULL};
 }
 
 void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct person_terms *terms)
@@ -318,6 +357,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 	own.scopes[0] = (struct limit_scope){&user->meter, terms->limits, LIMIT_USER};
 	own.budget_count = 1;
 	own.budgets[0] = limit_user_scope(user, budget);
+	own.bounds_models = own.budgets[0].settings != NULL;
 	own.has_budget = terms->budget_source != SOURCE_NONE;
 	own.unbounded_reserve_nusd = budget->unbounded_reserve_nusd;
 	own.per_request_nusd = budget->per_request_nusd;
@@ -347,27 +387,53 @@ static void add_accounts(const struct limit_book *book, struct budget_accounts *
 	all->unaccounted_nusd = MAX(all->unaccounted_nusd, budget_unaccounted_nusd(&meter, window, first_day));
 }
 
-struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
+/* `meter` is that of the account `hash`, or NULL. */
+static struct user_standing standing_of(struct limit_book *book, const struct budget_meter *meter, uint64_t hash,
 	enum budget_window window, struct budget_span span, int64_t receipts_nusd)
 {
-	const struct limit_entry *user = limit_user_find(book, workspace, name);
-	struct user_standing all = {.spent_nusd = receipts_nusd};
-	uint64_t hash = user ? user->hash : 0;
+	const struct budget_amounts known = budget_states_amounts(book, hash, window, span.first_day);
+	struct user_standing all = {0};
 	struct budget_accounts *accounts;
-	struct budget_amounts known;
-	char memory[NAME_BYTES_MAX];
 
-	if (!user &&
-		!limit_hash_name(LIMIT_USER, limit_name(memory, LIMIT_USER, slice_of_string(workspace), name), &hash))
-		return all;
-	known = budget_states_amounts(book, hash, window, span.first_day);
 	/* The receipts lack those of a lost node, and have those of a copied one twice. The leases count each once. */
 	all.spent_nusd = MAX(book->has_shared_receipts ? 0 : receipts_nusd, known.elsewhere.booked_nusd);
 	all.unaccounted_nusd = MAX(known.unaccounted_nusd, known.elsewhere.lost_nusd);
-	accounts = user ? user->budget->accounts : limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, hash);
+	accounts = meter ? meter->accounts : limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, hash);
 	if (accounts)
 		add_accounts(book, accounts, window, span.first_day, &all);
 	all.spent_nusd = MAX(all.spent_nusd - known.reset_nusd, 0);
 	all.unaccounted_nusd = MAX(all.unaccounted_nusd - known.released_nusd, 0);
 	return all;
+}
+
+static bool hash_user(const char *workspace, const char *id, uint64_t *hash)
+{
+	char memory[NAME_BYTES_MAX];
+
+	return limit_hash_name(LIMIT_USER, limit_name(memory, LIMIT_USER, slice_of_string(workspace), id), hash);
+}
+
+struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
+	enum budget_window window, struct budget_span span, int64_t receipts_nusd)
+{
+	const struct limit_entry *user = limit_user_find(book, workspace, name);
+	uint64_t hash = user ? user->hash : 0;
+
+	if (!user && !hash_user(workspace, name, &hash))
+		return (struct user_standing){.spent_nusd = receipts_nusd};
+	return standing_of(book, user ? user->budget : NULL, hash, window, span, receipts_nusd);
+}
+
+struct user_standing limit_user_bound_standing(struct limit_book *book, const struct store *store,
+	struct user_bound bound, enum budget_window window, struct budget_span span)
+{
+	const struct limit_entry *user = limit_user_find(book, bound.workspace, bound.user);
+	const struct limit_binding b = {.book = book, .store = store};
+	char id[NAME_BYTES_MAX];
+	uint64_t hash;
+
+	if (!hash_user(bound.workspace, limit_bound_id(id, BUDGET_USER, bound.user, bound.match), &hash))
+		return (struct user_standing){0};
+	return standing_of(book, user ? limit_find_bound(user->budget, bound.match) : NULL, hash, window, span,
+		store ? limit_marked_nusd(&b, hash, span.start, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) : 0);
 }

@@ -21,6 +21,7 @@ struct limit_entry *limit_user_find(const struct limit_book *book, const char *w
 /* A call needs limit_user_bind() until the user has a place, and under a budget also a slot for its reservations. */
 enum limit_user_stage { LIMIT_USER_METERED, LIMIT_USER_PLACED, LIMIT_USER_KEPT };
 enum limit_user_stage limit_user_stage(const struct limit_entry *user); /* any thread */
+bool limit_user_has_bounds(const struct limit_entry *user, const struct budget_settings *budget); /* and for these */
 
 /* Limits users' meters to half of `memory_bytes`, in shares by workspace. Without this call, they have no limit. */
 void limit_users_fit_memory(struct limit_book *book, uint64_t memory_bytes);
@@ -33,7 +34,7 @@ struct limit_user_binding {
 	const char *name;
 	const struct key_settings *key; /* of the request; NULL: the user makes none, and takes no place */
 	bool is_person;                 /* an issuer names the user */
-	struct person_terms terms;
+	struct person_terms terms;      /* with its models listed */
 	/* Out. */
 	int result; /* 0; -EDQUOT: too many; -ENOMEM */
 	struct limit_entry *user;
@@ -60,6 +61,7 @@ bool limit_user_first_signed_in(const struct limit_entry *user); /* whether an i
 /* Remembers the team and name of the user's latest call, for budget alerts. Either may be NULL. Any thread. */
 void limit_user_note_caller(const struct limit_entry *user, const char *team, const char *name);
 
+/* The scope points to `budget`, if that has models. */
 struct budget_scope limit_user_scope(const struct limit_entry *user, const struct budget_settings *budget);
 
 /* Adds the user's limits and budget to `subject`, so that its requests count against them too. */
@@ -79,5 +81,12 @@ struct user_standing {
  */
 struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
 	enum budget_window window, struct budget_span span, int64_t receipts_nusd);
+
+/* The same for one of their bounds by model. It reads this node's receipts from `store`, which may be NULL. */
+struct user_bound {
+	const char *workspace, *user, *match;
+};
+struct user_standing limit_user_bound_standing(struct limit_book *book, const struct store *store,
+	struct user_bound bound, enum budget_window window, struct budget_span span);
 
 #endif

@@ -46,6 +46,15 @@ unsigned user_own_windows(const struct limit_book *book, const char *workspace, 
 	return bits;
 }
 
+/* Tells what this node has spent under the user's bounds by model, in windows that may be newly limited. */
+static bool report_bounds(const struct limit_binding *b, const struct limit_entry *user, unsigned bits)
+{
+	for (struct budget_meter *meter = user->budget->bounds; meter; meter = meter->bounds)
+		if (!limit_report_spend(b, meter, bits & USER_WINDOWS))
+			return false;
+	return true;
+}
+
 static bool notify_user(const struct limit_binding *b, const struct limit_entry *user)
 {
 	const struct budget_scope scope = limit_user_scope(user, &b->workspace->users.budget);
@@ -64,17 +73,23 @@ bool user_reports_watch_default(const struct limit_binding *b, unsigned bits)
 	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
 	struct limit_entry *all = bits ? limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "") : NULL;
 	const struct trie_entry *at;
+	unsigned new_bits;
 
 	if (bits && !all)
 		return false;
-	if (all && bits & ~(unsigned)atomic_fetch_or(&all->user.watched, (uint8_t)bits))
+	new_bits = all ? bits & ~(unsigned)atomic_fetch_or(&all->user.watched, (uint8_t)bits) : 0;
+	if (new_bits)
 		b->book->user_spend.sweep.is_due = true;
 	else if (bits & USER_VARIES)
 		return true;
 	at = trie_after(&b->book->entries, prefix);
-	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name))
-		if (((const struct limit_entry *)at->value)->budget && !notify_user(b, at->value))
+	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
+		const struct limit_entry *user = at->value;
+
+		if (user->budget && !user->budget->match &&
+			(!notify_user(b, user) || !report_bounds(b, user, new_bits)))
 			return false;
+	}
 	return true;
 }
 
@@ -112,9 +127,10 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 {
 	const struct limit_binding b = binding_in(binder, person->workspace);
 	struct user_spend *spend = &b.book->user_spend;
-	unsigned bits = USER_VARIES | user_windows_of(person->budget.nusd);
+	unsigned bits = USER_VARIES | user_windows_of_budget(&person->budget);
 	char memory[NAME_BYTES_MAX];
 	struct slice name = person_name(memory, person->workspace, person->user, person->team);
+	const struct limit_entry *user;
 
 	if (!is_set || !person_budget_is_given(&person->budget))
 		return trie_remove(&spend->people, name);
@@ -122,8 +138,9 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 		return true;
 	if (!trie_put(&spend->people, name, (void *)(uintptr_t)bits, NULL))
 		return false;
-	if (limit_user_find(b.book, person->workspace, person->user))
-		return bind_and_notify(&b, person->user);
+	user = limit_user_find(b.book, person->workspace, person->user);
+	if (user)
+		return bind_and_notify(&b, person->user) && report_bounds(&b, user, bits);
 	if (binder->table->is_change && !b.workspace->users.from_body)
 		return !has_spent(&b, person->user) || bind_and_notify(&b, person->user);
 	spend->sweep.is_due = true;

@@ -63,6 +63,16 @@ static inline unsigned user_windows_of(const int64_t limits_nusd[static BUDGET_W
 			  (limits_nusd[BUDGET_MONTHLY] >= 0) << BUDGET_MONTHLY);
 }
 
+/* The windows that the budget or any of its bounds by model limits. */
+static inline unsigned user_windows_of_budget(const struct budget_settings *budget)
+{
+	unsigned windows = user_windows_of(budget->nusd);
+
+	for (unsigned i = 0; i < budget->model_count; i++)
+		windows |= user_windows_of(budget->models[i].nusd);
+	return windows;
+}
+
 /* The functions that return a bool return false when out of memory. */
 
 /* user_leftovers.c */

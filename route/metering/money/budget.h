@@ -80,6 +80,9 @@ struct budget_meter {
 	enum budget_place place;
 	struct budget_meter *next_watched;
 	struct latest_caller *_Atomic caller; /* of a user who has had a budget; else NULL */
+	/* The last call that had too little left here, and that another model served: route/serve/call/other_model.h */
+	_Atomic uint64_t fallback_name; /* 0: there was none */
+	_Atomic int64_t fallback_unspent_nusd;
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */

@@ -65,16 +65,28 @@ static bool matches(const struct rule_settings *rule, const struct rule_facts *f
 	return !rule->has_time_of_day || in_span(&rule->time_of_day, facts->wall_ns);
 }
 
+static bool index_tags(struct trie *index, const struct named_value *tags, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (!trie_put(index, slice_of_string(tags[i].name), tags[i].value, NULL))
+			return false;
+	return true;
+}
+
 /* Both sides may have thousands of tags, so a key with many gets an `index` of them, as far as memory lasts. */
 static bool has_tags(const struct rule_settings *rule, const struct key_settings *key, struct trie *index)
 {
 	enum { SEARCHED_TAGS_MAX = 64 };
+	const struct team_settings *team = key->team_rules;
 
-	for (size_t i = index->count; key->tag_count > SEARCHED_TAGS_MAX && i < key->tag_count; i++)
-		if (!trie_put(index, slice_of_string(key->tags[i].name), key->tags[i].value, NULL))
-			break;
-	if (index->count < key->tag_count)
+	if (key->tag_count + (team ? team->tag_count : 0) <= SEARCHED_TAGS_MAX)
 		return rule_tags_match(key, rule);
+	if (!index->count && (!index_tags(index, key->tags, key->tag_count) ||
+				     (team && !index_tags(index, team->tags, team->tag_count)))) {
+		trie_fini(index);
+		*index = (struct trie){0};
+		return rule_tags_match(key, rule);
+	}
 	for (unsigned i = 0; i < rule->tag_count; i++) {
 		const char *value = trie_get(index, slice_of_string(rule->tags[i].name));
 

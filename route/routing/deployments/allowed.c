@@ -75,7 +75,8 @@ bool key_allows_model(
 	const struct model_index *index, const struct key_settings *key, const struct model_settings *model)
 {
 	return preferences_allow_model(index, &key->routing, model) && allows(index, &key->models, model) &&
-	       (!key->team_rules || allows(index, &key->team_rules->models, model));
+	       (!key->team_rules || (allows(index, &key->team_rules->models, model) &&
+					    preferences_allow_model(index, &key->team_rules->routing, model)));
 }
 
 bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
@@ -125,10 +126,10 @@ static void review_list(struct review *review, const char *field, const struct s
 		review_entry(review, field, list->list[i]);
 }
 
-static void review_bounds(struct review *review, const struct budget_settings *budget)
+static void review_bounds(struct review *review, const char *field, const struct budget_settings *budget)
 {
 	for (unsigned i = 0; i < budget->model_count; i++)
-		review_entry(review, "budget.models", budget->models[i].match);
+		review_entry(review, field, budget->models[i].match);
 }
 
 static void review_routing(struct review *review, const char *owner_kind, const char *owner,
@@ -156,20 +157,23 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 
 		review_routing(
 			&review, "workspace ", own->id, &own->routing.allowed_models, &own->routing.blocked_models);
-		review_bounds(&review, &own->budget);
+		review_bounds(&review, "budget.models", &own->budget);
+		review_bounds(&review, "users.budget.models", &own->users.budget);
 	}
-	review.owner_kind = "team ";
 	for (unsigned i = 0; i < settings->team_count; i++) {
-		review.owner = settings->teams[i].id;
-		review_list(&review, "models", &settings->teams[i].models);
-		review_bounds(&review, &settings->teams[i].budget);
+		const struct team_settings *own = &settings->teams[i];
+
+		review_routing(&review, "team ", own->id, &own->routing.allowed_models, &own->routing.blocked_models);
+		review_list(&review, "models", &own->models);
+		review_bounds(&review, "budget.models", &own->budget);
+		review_bounds(&review, "users.budget.models", &own->users.budget);
 	}
 	for (unsigned i = 0; i < settings->key_count; i++) {
 		const struct key_settings *own = &settings->keys[i];
 
 		review_routing(&review, "key ", own->name, &own->routing.allowed_models, &own->routing.blocked_models);
 		review_list(&review, "models", &own->models);
-		review_bounds(&review, &own->budget);
+		review_bounds(&review, "budget.models", &own->budget);
 	}
 	model_index_free(index);
 }
@@ -187,8 +191,11 @@ static bool lists_none(const struct strings *allowed, const struct strings *bloc
 bool lists_allow_every_model(
 	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
 {
+	const struct team_settings *team = key->team_rules;
+
 	return strings_contain(&key->models, "*") &&
-	       (!key->team_rules || strings_contain(&key->team_rules->models, "*")) &&
+	       (!team || (strings_contain(&team->models, "*") &&
+				 lists_none(&team->routing.allowed_models, &team->routing.blocked_models))) &&
 	       lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
 	       (!workspace || lists_none(&workspace->routing.allowed_models, &workspace->routing.blocked_models)) &&
 	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
@@ -210,6 +217,7 @@ enum receipt_verdict provider_verdict(const struct routing_features *routing,
 {
 	if ((routing && !lists_admit(&routing->allowed_providers, &routing->blocked_providers, provider->name)) ||
 		(workspace && !preferences_allow_provider(&workspace->routing, provider->name)) ||
+		(key && key->team_rules && !preferences_allow_provider(&key->team_rules->routing, provider->name)) ||
 		(key && !preferences_allow_provider(&key->routing, provider->name)))
 		return VERDICT_NOT_ALLOWED;
 	return provider_is_resident(provider, workspace ? workspace->residency : NULL) ? VERDICT_CHOSEN
@@ -245,6 +253,8 @@ struct routing_defaults routing_defaults(
 
 	if (workspace && workspace->routing.given)
 		override(&defaults, &workspace->routing);
+	if (key_team_routing(key))
+		override(&defaults, key_team_routing(key));
 	if (key->routing.given)
 		override(&defaults, &key->routing);
 	return defaults;

@@ -1,4 +1,4 @@
-/* What a key may call, and the routing settings that hold for it: its own, its workspace's and the gateway's. */
+/* What a key may call, and the routing settings that hold for it: its own and those above it. */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_ALLOWED_H
 #define ROUTE_ROUTING_DEPLOYMENTS_ALLOWED_H
 
@@ -7,7 +7,7 @@
 #include "route/routing/deployments/model_index.h"
 #include "store/receipt.h"
 
-/* Checks the key's `models` and its preferences. A list may use any of a model's names. */
+/* Checks the `models` and the preferences of the key and its team. A list may use any of a model's names. */
 bool key_allows_model(
 	const struct model_index *index, const struct key_settings *key, const struct model_settings *model);
 bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
@@ -47,7 +47,7 @@ bool lists_allow_every_model(
 
 static inline bool key_has_preferences(const struct workspace_settings *workspace, const struct key_settings *key)
 {
-	return key->routing.given || (workspace && workspace->routing.given);
+	return key->routing.given || key_team_routing(key) || (workspace && workspace->routing.given);
 }
 
 /* The values that preferences can replace. */

@@ -364,6 +364,9 @@ static const struct key_settings *find_key(struct request *request, const struct
 	memcpy(gone->id, record->key_id.data, MIN(record->key_id.size, sizeof(gone->id) - 1));
 	gone->workspace = (char *)(uintptr_t)arena_copy(&request->arena, record->workspace).data;
 	gone->team = record->team.size ? (char *)(uintptr_t)arena_copy(&request->arena, record->team).data : NULL;
+	gone->team_rules = tenant_index_item(request->snapshot->keys, TENANT_TEAM, record->team);
+	if (gone->team_rules && !slice_equal(record->workspace, slice_of_string(gone->team_rules->workspace)))
+		gone->team_rules = NULL; /* it has only taken the id of a deleted one */
 	return gone->workspace ? gone : NULL;
 }
 

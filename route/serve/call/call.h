@@ -90,6 +90,7 @@ struct call_limits {
 	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
 	bool is_undecided;               /* it was interrupted while an owner shard may be writing an answer */
 	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
+	const struct model_settings *first_model; /* of its first price, if it has bounds by model; else NULL */
 	call_step_function *after_trial; /* of call_try_admission() */
 	call_step_function *after_look;  /* of call_admit_unless_repeated() */
 	struct quota_claim *key_claim;   /* NULL: the cluster was not asked */

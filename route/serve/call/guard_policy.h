@@ -9,7 +9,8 @@ static inline void call_init_guard(const struct call *call, struct guard *guard,
 {
 	const struct request *request = call->request;
 	const struct guardrails *const levels[] = {&request->settings->guardrails,
-		request->workspace ? &request->workspace->guardrails : NULL, &request->key->guardrails,
+		request->workspace ? &request->workspace->guardrails : NULL,
+		request->key->team_rules ? &request->key->team_rules->guardrails : NULL, &request->key->guardrails,
 		call->endpoint ? &call->endpoint->settings->guardrails : NULL};
 
 	guard_init(guard, levels, seed);

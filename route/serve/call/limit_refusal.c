@@ -8,6 +8,7 @@
 #include "core/clock.h"
 #include "route/metering/money/calendar.h"
 #include "route/serve/call/estimates.h"
+#include "route/serve/call/other_model.h"
 #include "route/serve/call/refusal_text.h"
 #include "route/serve/call/scope_name.h"
 #include "route/serve/call/user.h"
@@ -272,8 +273,13 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	uint32_t end = budget_span_at(calendar, refusal->window, limit->ask.moment).end;
 	struct named_scope owner = call_name_budget(call, refusal->place, refusal->name);
 	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
+	const struct model_settings *other =
+		refusal->meter && refusal->meter->match ? other_model_find(call, limit) : NULL;
 
 	print_budget(limit, owner, may_tell_spend(call, refusal), &message);
+	if (other)
+		text_append(
+			&message, " The model ", other->public_name ? other->public_name : other->id, " still works.");
 	add_reset(&message, calendar, end);
 	text_append(&message, " ", advice(call, limit), ", or ask for a higher budget.");
 	name_release(refusal, &message);

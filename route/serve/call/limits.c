@@ -68,16 +68,23 @@ static bool covers(const void *context, const char *match)
 	return list_entry_covers(covered->index, match, covered->model);
 }
 
+bool call_bound_subject(const struct call *call, const struct limit_subject *subject,
+	const struct model_settings *model, struct limit_subject *joined)
+{
+	const struct covered covered = {call->request->snapshot->model_index, model};
+
+	return limit_subject_bound(joined, subject, covers, &covered);
+}
+
 const struct limit_subject *call_subject_for_model(
 	struct call *call, const struct limit_subject *subject, const struct model_settings *model)
 {
-	const struct covered covered = {call->request->snapshot->model_index, model};
 	struct limit_subject *joined;
 
 	if (!subject->bounds_models)
 		return subject;
 	joined = arena_alloc(&call->request->arena, sizeof(*joined));
-	return joined && limit_subject_bound(joined, subject, covers, &covered) ? joined : NULL;
+	return joined && call_bound_subject(call, subject, model, joined) ? joined : NULL;
 }
 
 /* A run has no account among the subject's, but its budget needs a price for every call. */

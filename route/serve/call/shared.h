@@ -35,6 +35,7 @@ static inline bool call_has_guardrails(const struct call *call)
 
 	return request->settings->guardrails.active || request->key->guardrails.active ||
 	       (request->workspace && request->workspace->guardrails.active) ||
+	       (request->key->team_rules && request->key->team_rules->guardrails.active) ||
 	       (call->endpoint && call->endpoint->settings->guardrails.active);
 }
 
@@ -182,6 +183,8 @@ const struct limit_subject *limits_subject(struct call *call);
 /* `subject` with those of its bounds by model that cover this one. NULL: out of memory, or too many cover it. */
 const struct limit_subject *call_subject_for_model(
 	struct call *call, const struct limit_subject *subject, const struct model_settings *model);
+bool call_bound_subject(const struct call *call, const struct limit_subject *subject,
+	const struct model_settings *model, struct limit_subject *joined); /* the same, into `joined` */
 
 /* The whole of CALL_PRICE for a call with one price: finds its limits, and holds the price to every budget. */
 enum call_step limits_set_price(struct call *call, int64_t most_nusd);

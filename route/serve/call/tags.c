@@ -1,6 +1,7 @@
 /*
- * The tags of a call: its key's, and those of the header X-Gateway-Tags, "k=v,k2=v2". LiteLLM's tags are rewritten in
- * that form and appended, so that nothing later has to know them.
+ * The tags of a call: its team's, its key's, and those of the header X-Gateway-Tags, "k=v,k2=v2". LiteLLM's tags are
+ * rewritten in that form and appended, so that nothing later has to know them. A name keeps its first value, or a
+ * statement would charge the call twice.
  */
 #include "route/serve/call/shared.h"
 
@@ -65,18 +66,29 @@ bool tags_add_litellm_array(struct arena *arena, struct slice *tags, const struc
 	return !all.full;
 }
 
-static void add_tag(struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, struct slice name, struct slice value)
+/* A receipt cuts long names, so only their starts tell them apart. */
+static struct slice start_of(struct slice name)
 {
-	if (name.size && *count < RECEIPT_TAGS_MAX)
-		tags[(*count)++] = (struct receipt_tag){name, value};
+	enum { TELLING_BYTES = 128 };
+
+	return slice_of(name.data, MIN(name.size, TELLING_BYTES));
 }
 
-static bool has_tag(const struct receipt_tag *tags, unsigned count, struct slice name, struct slice value)
+static void add_tag(struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, struct slice name, struct slice value)
 {
-	for (unsigned i = 0; i < count; i++)
-		if (slice_equal(tags[i].name, name) && slice_equal(tags[i].value, value))
-			return true;
-	return false;
+	if (!name.size || *count == RECEIPT_TAGS_MAX)
+		return;
+	for (unsigned i = 0; i < *count; i++)
+		if (slice_equal(start_of(tags[i].name), start_of(name)))
+			return;
+	tags[(*count)++] = (struct receipt_tag){name, value};
+}
+
+static void add_settings(
+	struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, const struct named_value *own, unsigned own_count)
+{
+	for (unsigned i = 0; i < own_count && *count < RECEIPT_TAGS_MAX; i++)
+		add_tag(tags, count, slice_of_string(own[i].name), slice_of_string(own[i].value));
 }
 
 unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEIPT_TAGS_MAX])
@@ -85,15 +97,15 @@ unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEI
 	struct slice rest = call->tags_header;
 	unsigned count = 0;
 
-	add_tag(tags, &count, call->own_tag, SLICE("true"));
-	for (unsigned i = 0; i < key->tag_count; i++)
-		add_tag(tags, &count, slice_of_string(key->tags[i].name), slice_of_string(key->tags[i].value));
+	if (call->own_tag.size)
+		tags[count++] = (struct receipt_tag){call->own_tag, SLICE("true")};
+	if (key->team_rules)
+		add_settings(tags, &count, key->team_rules->tags, key->team_rules->tag_count);
+	add_settings(tags, &count, key->tags, key->tag_count);
 	while (rest.size) {
 		struct slice value = slice_cut(&rest, ','), name = slice_trim(slice_cut(&value, '='));
 
-		value = value.data ? slice_trim(value) : SLICE("");
-		if (!has_tag(tags, count, name, value)) /* spend would count the call for each copy */
-			add_tag(tags, &count, name, value);
+		add_tag(tags, &count, name, value.data ? slice_trim(value) : SLICE(""));
 	}
 	return count;
 }

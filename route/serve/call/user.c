@@ -32,6 +32,15 @@ struct person_terms request_user_terms(const struct request *request, struct sli
 		&request->snapshot->keys->people, request->workspace, request->key, name, request->received_wall_ns);
 }
 
+bool request_list_models(struct request *request, struct person_terms *terms)
+{
+	struct model_budget_settings *memory = arena_alloc(&request->arena, terms->model_entry_count * sizeof(*memory));
+
+	if (memory)
+		people_list_models(terms, memory);
+	return memory != NULL;
+}
+
 static struct limit_user_binding binding_of(const struct call *call, const struct store *store, bool is_person)
 {
 	const struct request *request = call->request;
@@ -85,6 +94,8 @@ static struct call_user *make_user(struct call *call, struct slice name)
 	if (!user)
 		return NULL;
 	*user = (struct call_user){.terms = request_user_terms(request, name)};
+	if (user->terms.model_entry_count && !request_list_models(request, &user->terms))
+		return NULL;
 	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
 	call->user = user;
 	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
@@ -149,7 +160,9 @@ static bool is_ready(const struct call_user *user)
 {
 	enum limit_user_stage stage = user->entry ? limit_user_stage(user->entry) : LIMIT_USER_METERED;
 
-	return stage == LIMIT_USER_KEPT || (stage == LIMIT_USER_PLACED && !budget_has_amount(user->terms.budget.nusd));
+	if (stage == LIMIT_USER_METERED || (stage == LIMIT_USER_PLACED && budget_has_amount(user->terms.budget.nusd)))
+		return false;
+	return !user->terms.budget.model_count || limit_user_has_bounds(user->entry, &user->terms.budget);
 }
 
 /* A name takes its place for good, so a request that its key's limits of requests refuse gets none. */
@@ -330,7 +343,7 @@ const struct limit_subject *call_with_user(struct call *call, const struct limit
 	struct limit_subject *joined = arena_alloc(&call->request->arena, sizeof(*joined));
 	const struct person *person = call->request->person;
 
-	if (call->user->terms.budget_source != SOURCE_NONE)
+	if (person_has_budget(&call->user->terms))
 		limit_user_note_caller(call->user->entry, call->request->key->team,
 			person && person->reports_name ? person->name : NULL);
 	if (joined) {
@@ -344,8 +357,20 @@ const struct limit_subject *call_with_user(struct call *call, const struct limit
 
 bool call_user_has_budget(const struct call *call)
 {
-	return call->user &&
-	       request_user_terms(call->request, slice_of_string(call->user->name)).budget_source != SOURCE_NONE;
+	struct person_terms terms;
+
+	if (!call->user)
+		return false;
+	terms = request_user_terms(call->request, slice_of_string(call->user->name));
+	return person_has_budget(&terms);
+}
+
+bool call_user_scope(const struct call *call, struct budget_scope *scope)
+{
+	if (!call->user || !call->user->entry)
+		return false;
+	*scope = limit_user_scope(call->user->entry, &call->user->terms.budget);
+	return true;
 }
 
 const char *call_user_name(const struct call *call)

@@ -6,6 +6,9 @@
 
 /* The budget and the limits of that user, with the request's key and at its time. The request has a workspace. */
 struct person_terms request_user_terms(const struct request *request, struct slice name);
+/* people_list_models() in the request's memory, for terms that have some. False: out of memory. */
+bool request_list_models(struct request *request, struct person_terms *terms);
+bool call_user_scope(const struct call *call, struct budget_scope *scope); /* false: the call has no user with meters */
 const char *call_user_name(const struct call *call); /* the call has a user with meters */
 /* Likewise. Whether a team's key merely claims the name of somebody who signs in outside that team. */
 bool call_names_outsider(const struct call *call);

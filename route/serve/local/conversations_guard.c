@@ -30,7 +30,8 @@ static void redact(struct guard *guard, struct json_parser *json)
 bool conversations_guard_items(struct request *request, struct json_parser *json, struct api_error *refusal)
 {
 	const struct guardrails *const levels[PII_CUSTOM_SETS_MAX] = {&request->settings->guardrails,
-		request->workspace ? &request->workspace->guardrails : NULL, &request->key->guardrails};
+		request->workspace ? &request->workspace->guardrails : NULL,
+		request->key->team_rules ? &request->key->team_rules->guardrails : NULL, &request->key->guardrails};
 	struct guard guard = {.arena = &request->arena,
 		.master_key = request->settings->admin.master_key,
 		.workspace = request->key->workspace};

@@ -6,6 +6,7 @@
 #include "route/control/access/lockout.h"
 #include "route/metering/limits/user.h"
 #include "route/oidc/person.h"
+#include "route/serve/call/other_model.h"
 #include "route/serve/call/own_budget.h"
 #include "route/serve/call/scope_name.h"
 #include "route/serve/call/user.h"
@@ -132,19 +133,35 @@ const struct limit_user_binding *holder_meter(const struct request *request)
 	return &binding->opening.binding;
 }
 
-static void find_terms(const struct request *request, struct person_terms *terms)
+/* False: out of memory. */
+static bool find_terms(struct request *request, struct person_terms *terms)
 {
 	*terms = (struct person_terms){.budget_source = SOURCE_NONE};
 	if (request->workspace && request->person && request->person->user[0])
 		*terms = request_user_terms(request, slice_of_string(request->person->user));
+	return !terms->model_entry_count || request_list_models(request, terms);
 }
 
 /* What was spent of a shared budget would tell of the others. */
-static void print_window(
-	const struct request *request, const struct budget_scope *scope, enum budget_window window, struct text *json)
+static bool is_own_scope(const struct request *request, const struct budget_scope *scope)
 {
-	bool is_own = scope->place == BUDGET_USER ? !is_named_by_header(request)
-						  : scope->place == BUDGET_KEY && holder_has_key_alone(request);
+	return scope->place == BUDGET_USER ? !is_named_by_header(request)
+					   : scope->place == BUDGET_KEY && holder_has_key_alone(request);
+}
+
+static const char *fallback_of(const struct request *request, const struct budget_scope *scope)
+{
+	const struct model_settings *model = other_model_fallback(request, scope);
+
+	if (!model)
+		return NULL;
+	return model->public_name ? model->public_name : model->id;
+}
+
+static void print_window(const struct request *request, const struct budget_scope *scope, const char *match,
+	enum budget_window window, struct text *json)
+{
+	bool is_own = is_own_scope(request, scope);
 	uint32_t moment = budget_moment(request->received_wall_ns);
 	struct budget_span span =
 		scope->meter ? budget_span_at(budget_calendar_of(scope->meter), window, moment)
@@ -153,7 +170,8 @@ static void print_window(
 	json_put_object(json, NULL);
 	json_put_string(json, "scope", budget_scope_name(scope->place));
 	json_put_text(json, "scope_name", request_name_budget(request, scope->place, scope->name).name);
-	json_put_string(json, "match", scope->meter ? scope->meter->match : NULL);
+	json_put_string(json, "match", match);
+	json_put_string(json, "fallback", fallback_of(request, scope));
 	json_put_bool(json, "shared", !is_own);
 	if (is_own) {
 		budget_print_window(scope, window, moment, json);
@@ -166,34 +184,45 @@ static void print_window(
 	text_char(json, '}');
 }
 
-static void print_windows(const struct request *request, const struct budget_scope *scope, struct text *json)
+static void print_windows(
+	const struct request *request, const struct budget_scope *scope, const char *match, struct text *json)
 {
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		if (scope->limits_nusd[window] >= 0)
-			print_window(request, scope, window, json);
+			print_window(request, scope, match, window, json);
+}
+
+/* The scope of a user whom only a header names has no meter. */
+static void print_with_bounds(const struct request *request, const struct budget_scope *scope, struct text *json)
+{
+	print_windows(request, scope, NULL, json);
+	for (unsigned i = 0; scope->settings && i < scope->settings->model_count; i++) {
+		const struct model_budget_settings *entry = &scope->settings->models[i];
+		const struct budget_scope unmetered = {
+			.place = scope->place, .limits_nusd = BUDGET_AMOUNTS(entry->nusd), .name = scope->name};
+		const struct budget_scope bound = scope->meter ? limit_model_bound(scope, i) : unmetered;
+
+		print_windows(request, &bound, entry->match, json);
+	}
 }
 
 static void print_budgets(const struct request *request, const struct limit_user_binding *user, struct text *json)
 {
 	const struct limit_subject *subject = request->subject;
-	const struct budget_settings *own = user->terms.budget_source == SOURCE_NONE ? NULL : &user->terms.budget;
+	const struct budget_settings *own = person_has_budget(&user->terms) ? &user->terms.budget : NULL;
 	int64_t per_request_nusd = subject->per_request_nusd;
 
 	json_put_array(json, "budgets");
-	for (const struct budget_scope *at = subject->budgets; at < subject->budgets + subject->budget_count; at++) {
-		print_windows(request, at, json);
-		for (unsigned i = 0; at->settings && i < at->settings->model_count; i++) {
-			const struct budget_scope bound = limit_model_bound(at, i);
-
-			print_windows(request, &bound, json);
-		}
-	}
+	for (unsigned i = 0; i < subject->budget_count; i++)
+		print_with_bounds(request, &subject->budgets[i], json);
 	if (own) {
-		const struct budget_scope unmetered = {
-			.place = BUDGET_USER, .limits_nusd = BUDGET_AMOUNTS(own->nusd), .name = request->person->user};
+		const struct budget_scope unmetered = {.place = BUDGET_USER,
+			.limits_nusd = BUDGET_AMOUNTS(own->nusd),
+			.name = request->person->user,
+			.settings = own};
 		const struct budget_scope scope = user->user ? limit_user_scope(user->user, own) : unmetered;
 
-		print_windows(request, &scope, json);
+		print_with_bounds(request, &scope, json);
 		if ((uint64_t)own->per_request_nusd < (uint64_t)per_request_nusd) /* -1, no bound, is the greatest */
 			per_request_nusd = own->per_request_nusd;
 	}
@@ -251,6 +280,63 @@ static bool find_own_budget(const struct request *request, struct own_budget *bu
 	return own_budget_of_scope(request, &scope, budget) || of_key;
 }
 
+static void print_use(const struct own_budget *budget, struct text *line)
+{
+	print_cents(budget->used_nusd, line);
+	text_literal(line, " of ");
+	print_cents(budget->limit_nusd, line);
+	text_append(line, " ", budget_window_name(budget->window), " (", budget->percent, "%)");
+}
+
+/* The bound by model that matters most: one that a fallback stands in for, or else the holder's fullest. */
+struct shown_bound {
+	const char *match, *fallback;
+	struct own_budget budget; /* zeroed if it is shared */
+};
+
+static void weigh_bounds(const struct request *request, const struct budget_scope *scope, struct shown_bound *shown)
+{
+	for (unsigned i = 0; scope->settings && i < scope->settings->model_count; i++) {
+		const struct budget_scope bound = limit_model_bound(scope, i);
+		struct shown_bound next = {bound.meter->match, fallback_of(request, &bound), {0}};
+
+		if (is_own_scope(request, &bound))
+			own_budget_of_scope(request, &bound, &next.budget);
+		if (next.fallback || (next.budget.limit_nusd && !shown->fallback &&
+					     (!shown->match || next.budget.percent > shown->budget.percent)))
+			*shown = next;
+	}
+}
+
+static void print_budget_use(const struct request *request, struct text *line)
+{
+	const struct limit_user_binding *user = holder_meter(request);
+	struct own_budget budget = {0};
+	struct shown_bound shown = {0};
+	bool has_budget = find_own_budget(request, &budget);
+
+	for (unsigned i = 0; i < request->subject->budget_count; i++)
+		weigh_bounds(request, &request->subject->budgets[i], &shown);
+	if (user->user) {
+		const struct budget_scope scope = limit_user_scope(user->user, &user->terms.budget);
+
+		weigh_bounds(request, &scope, &shown);
+	}
+	if (has_budget)
+		print_use(&budget, line);
+	if (!shown.match) {
+		text_string(line, has_budget ? "" : "No budget of your own");
+		return;
+	}
+	text_append(line, has_budget ? " | " : "", shown.match, ": ");
+	if (shown.budget.limit_nusd)
+		print_use(&shown.budget, line);
+	else
+		text_literal(line, "no budget left");
+	if (shown.fallback)
+		text_append(line, ", now served by ", shown.fallback);
+}
+
 static void print_time_left(uint64_t left_ns, struct text *line)
 {
 	uint64_t hours = left_ns / (3600 * NS_PER_S);
@@ -268,16 +354,8 @@ static void print_status_line(const struct request *request, struct text *line)
 {
 	bool is_personal = request->identifying.personal_key_id;
 	uint64_t ends_ns = is_personal ? request->person->expires_at_ns : request->key->expires_at_ns;
-	struct own_budget budget = {0};
 
-	if (find_own_budget(request, &budget)) {
-		print_cents(budget.used_nusd, line);
-		text_literal(line, " of ");
-		print_cents(budget.limit_nusd, line);
-		text_append(line, " ", budget_window_name(budget.window), " (", budget.percent, "%)");
-	} else {
-		text_literal(line, "No budget of your own");
-	}
+	print_budget_use(request, line);
 	if (ends_ns > request->received_wall_ns) {
 		text_literal(line, " | key expires in ");
 		print_time_left(ends_ns - request->received_wall_ns, line);
@@ -346,8 +424,10 @@ static struct binding *admit_with_terms(struct request *request, void (*respond)
 	*binding = (struct binding){.request = request, .respond = respond};
 	if (!holder_admit(request))
 		return NULL;
-	find_terms(request, &binding->opening.binding.terms);
-	return binding;
+	if (find_terms(request, &binding->opening.binding.terms))
+		return binding;
+	request_refuse_memory(request);
+	return NULL;
 }
 
 void holder_open_meter(struct request *request, void (*respond)(struct request *request))
@@ -366,7 +446,7 @@ static void page_me(struct request *request)
 		return;
 	/* A user's meter counts all keys of the workspace, and any of them can name anybody. So a name opens no meter.
 	 */
-	if (binding->opening.binding.terms.budget_source == SOURCE_NONE || is_named_by_header(request))
+	if (!person_has_budget(&binding->opening.binding.terms) || is_named_by_header(request))
 		answer(request);
 	else
 		open_meter(request, &binding->opening);

@@ -1,6 +1,7 @@
 /* The fields of a receipt that only model calls have, and the inputs that a replay needs. */
 #include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/call/other_model.h"
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/steps.h"
@@ -229,6 +230,9 @@ void model_fill_receipt(struct call *base)
 	receipt->list_nusd = base->charge.list_nusd;
 	if (call->attempts.latest)
 		fill_route(call, call->attempts.latest, receipt);
+	if (call->budget.bounded && base->outcome == OUTCOME_SERVED && call->attempts.latest &&
+		call->plan.verdicts_given & 1u << VERDICT_OVER_BUDGET)
+		other_model_note_fallback(base, call->attempts.latest->candidate->model);
 	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))
 		auto_fill_receipt(call);
 	if (savings_may_apply(call))

@@ -86,10 +86,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot renew {{ $labels.credential }}, which stops working when its token expires"
       - alert: TollgateBudgetRefusals
-        expr: increase(tollgate_budget_refusals_total[15m]) > 0
+        expr: increase(tollgate_budget_refusals_total{scope!="user"}[15m]) > 0
         labels: { severity: info }
         annotations:
-          summary: "{{ $labels.instance }} refuses calls at a {{ $labels.window }} budget"
+          summary: "{{ $labels.instance }} refuses calls at a {{ $labels.window }} budget of the scope {{ $labels.scope }}"
       - alert: TollgateBudgetUnreachable
         expr: increase(tollgate_budget_unreachable_total[2m]) > 0
         for: 3m

@@ -100,8 +100,9 @@ tests:
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - interval: 1m
     input_series:
-      - { series: 'tollgate_budget_refusals_total{instance="bad",window="daily"}', values: 0x25 1x4 }
-      - { series: 'tollgate_budget_refusals_total{instance="good",window="daily"}', values: 7x30 }
+      - { series: 'tollgate_budget_refusals_total{instance="bad",scope="team",window="daily"}', values: 0x25 1x4 }
+      - { series: 'tollgate_budget_refusals_total{instance="good",scope="user",window="daily"}', values: 0x25 1x4 }
+      - { series: 'tollgate_budget_refusals_total{instance="good",scope="team",window="daily"}', values: 7x30 }
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="TollgateBudgetRefusals",alertstate="firing"})
         eval_time: 30m

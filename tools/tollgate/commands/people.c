@@ -23,8 +23,9 @@ static const struct command_option options[] = {
 		.verbs = "list"},
 	TENANT_LIMIT_OPTIONS("update"),
 	TENANT_BUDGET_OPTIONS("update"),
+	{"model-monthly-usd", "GLOB=X", "budget per month for some models, once for each, or null", .verbs = "update"},
 	{"unlimited-budget", "FIELD", "an amount that does not bind them, once for each",
-		.choices = "daily_usd weekly_usd monthly_usd per_request_usd", .verbs = "update"},
+		.choices = "daily_usd weekly_usd monthly_usd per_request_usd models", .verbs = "update"},
 	{"unlimited-rate", "FIELD", "a limit that does not bind them, once for each",
 		.choices = "rpm rph rpd tpm concurrency", .verbs = "update"},
 	{"until", "TIME", "when their budget and limits end: 2026-01-31T12:00:00Z, or 12h, 30d from now, or null",
@@ -56,7 +57,7 @@ static double number_at(const struct client *client, json_ref object, const char
 	return strtod(client_text(client, object, path).data, NULL);
 }
 
-/* The window of which most is spent, and among equals the longest. */
+/* The window for all models of which most is spent, and among equals the longest. */
 static json_ref tightest_window(const struct client *client, json_ref person)
 {
 	json_ref tightest = JSON_NONE;
@@ -67,7 +68,7 @@ static json_ref tightest_window(const struct client *client, json_ref person)
 		double limit = number_at(client, at, "limit_usd");
 		double part = limit > 0 ? number_at(client, at, "spent_usd") / limit : 1;
 
-		if (part >= most) {
+		if (part >= most && client_find(client, at, "match") == JSON_NONE) {
 			most = part;
 			tightest = at;
 		}

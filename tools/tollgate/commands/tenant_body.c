@@ -10,7 +10,7 @@
 enum { BODY_BYTES = 65536 };
 
 /* How an option's values become JSON. */
-enum form { FORM_TEXT, FORM_TEXT_OR_NULL, FORM_TIME, FORM_PLAIN, FORM_LIST, FORM_PAIRS };
+enum form { FORM_TEXT, FORM_TEXT_OR_NULL, FORM_TIME, FORM_PLAIN, FORM_LIST, FORM_PAIRS, FORM_MODEL_BUDGETS };
 
 static const struct member {
 	const char *option, *part, *name; /* part: the path of its object, with dots; NULL: the body itself */
@@ -33,6 +33,7 @@ static const struct member {
 	{"endpoint", NULL, "endpoints", FORM_LIST},
 	{"scope", NULL, "scopes", FORM_LIST},
 	{"allow-ip", NULL, "allow_ips", FORM_LIST},
+	{"tag", NULL, "tags", FORM_PAIRS},
 	{"rpm", "limits", "rpm", FORM_PLAIN},
 	{"rph", "limits", "rph", FORM_PLAIN},
 	{"rpd", "limits", "rpd", FORM_PLAIN},
@@ -41,26 +42,30 @@ static const struct member {
 	{"concurrency", "limits", "concurrency", FORM_PLAIN},
 	{"unlimited-rate", "limits", "unlimited", FORM_LIST},
 	{"max-wait-ms", "routing", "max_wait_ms", FORM_PLAIN},
+	{"allowed-provider", "routing", "allowed_providers", FORM_LIST},
+	{"pii-detection", "guardrails", "pii_detection_enabled", FORM_PLAIN},
+	{"pii-action", "guardrails", "pii_action", FORM_TEXT_OR_NULL},
 	{"queue-weight", NULL, "queue_weight", FORM_PLAIN},
 	{"daily-usd", "budget", "daily_usd", FORM_PLAIN},
 	{"weekly-usd", "budget", "weekly_usd", FORM_PLAIN},
 	{"monthly-usd", "budget", "monthly_usd", FORM_PLAIN},
 	{"per-request-usd", "budget", "per_request_usd", FORM_PLAIN},
 	{"unbounded-reserve-usd", "budget", "unbounded_reserve_usd", FORM_PLAIN},
+	{"model-monthly-usd", "budget", "models", FORM_MODEL_BUDGETS},
 	{"unlimited-budget", "budget", "unlimited", FORM_LIST},
 	{"time-zone", "budget", "time_zone", FORM_TEXT_OR_NULL},
 	{"user-daily-usd", "users.budget", "daily_usd", FORM_PLAIN},
 	{"user-weekly-usd", "users.budget", "weekly_usd", FORM_PLAIN},
 	{"user-monthly-usd", "users.budget", "monthly_usd", FORM_PLAIN},
+	{"user-model-monthly-usd", "users.budget", "models", FORM_MODEL_BUDGETS},
 	/* The last PEOPLE_KEY_MEMBERS are those that a team has in its `people_key`. */
-	{"tag", NULL, "tags", FORM_PAIRS},
 	{"prompt-cache", NULL, "prompt_cache", FORM_TEXT_OR_NULL},
 	{"run-budget-usd", "runs", "budget_usd", FORM_PLAIN},
 	{"run-max-calls", "runs", "max_calls", FORM_PLAIN},
 	{"run-max-minutes", "runs", "max_minutes", FORM_PLAIN},
 	{"run-required", "runs", "required", FORM_PLAIN},
 };
-enum { MEMBERS = sizeof(members) / sizeof(members[0]), PEOPLE_KEY_MEMBERS = 6 };
+enum { MEMBERS = sizeof(members) / sizeof(members[0]), PEOPLE_KEY_MEMBERS = 5 };
 
 /* Numbers, true, false and null are sent as they are, anything else as a string, so that the gateway validates it. */
 static bool is_plain(const char *text)
@@ -94,25 +99,41 @@ static void add_value(struct text *json, enum form form, const char *text)
 	}
 }
 
+/* `text` is GLOB=USD. `null` adds nothing, and so empties the list. */
+static void add_model_budget(struct text *json, const char *text)
+{
+	const char *equals = strrchr(text, '=');
+
+	if (strcmp(text, "null") == 0)
+		return;
+	json_put_object(json, NULL);
+	json_put_text(json, "match", slice_of(text, equals ? (size_t)(equals - text) : strlen(text)));
+	if (equals)
+		add_value(json_put(json, "monthly_usd"), FORM_PLAIN, equals + 1);
+	text_char(json, '}');
+}
+
 /* Writes all values of one member. For a form that takes a single value, the last one counts. */
 static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
 {
 	enum form form = members[member].form;
-	bool many = form == FORM_LIST || form == FORM_PAIRS;
+	bool many = form == FORM_LIST || form == FORM_PAIRS || form == FORM_MODEL_BUDGETS;
 	const char *last = "";
 
 	json_put(json, members[member].name);
 	if (many)
-		text_char(json, form == FORM_LIST ? '[' : '{');
+		text_char(json, form == FORM_PAIRS ? '{' : '[');
 	for (unsigned i = 0; i < arguments->count; i++) {
 		if (strcmp(arguments->given[i].option->name, members[member].option) != 0)
 			continue;
 		last = arguments->given[i].value;
-		if (many)
+		if (form == FORM_MODEL_BUDGETS)
+			add_model_budget(json, last);
+		else if (many)
 			add_value(json_put(json, NULL), form, last);
 	}
 	if (many)
-		text_char(json, form == FORM_LIST ? ']' : '}');
+		text_char(json, form == FORM_PAIRS ? '}' : ']');
 	else
 		add_value(json, form, last);
 }

@@ -109,6 +109,7 @@ Own usage:
         budgets:
           - scope: =key | =team | =workspace | =tag | =user
             match: string | null -- The models that it applies to.
+            fallback: string | null -- The model that serves in their place since the budget has too little left.
             scope_name: string -- The name of its owner, or else the id.
             shared: boolean -- If others spend of it too, it has no amount but its limit.
             window: =daily | =weekly | =monthly

@@ -184,7 +184,7 @@ Tenants:
       last_seen: time | null
       status: =active | =disabled -- In the workspace or in that team.
       source: =own | =own_in_team | =team | =workspace | null -- The first that gives them an amount.
-      in_force: [{ field: string -- Of a budget or of limits., value: number, source: =own | =own_in_team | =team | =workspace }]
+      in_force: [{ field: string -- Of a budget or of limits., match?: string -- Of a model budget., value: number, source: =own | =own_in_team | =team | =workspace }]
       windows: [PersonWindow]
       $with: OwnSettings
     PersonWindow:

@@ -148,6 +148,13 @@ static void derive_workspace(struct workspace_settings *workspace, const struct 
 		workspace->auto_reload_webhook_source = stored->auto_reload_webhook_source;
 }
 
+static void derive_team(struct team_settings *team, const struct team_settings *stored)
+{
+	team->guardrails.active = guardrails_are_active(&team->guardrails);
+	if (team->alerts.webhook_url == stored->alerts.webhook_url)
+		team->alerts.source = stored->alerts.source;
+}
+
 static void derive_project(struct project_settings *project, const struct tenant *declared, const struct tenant *row)
 {
 	const struct project_settings *own = &declared->item.project;
@@ -187,8 +194,8 @@ struct tenant *carry_apply(const struct tenant_tables *tables, struct tenant *te
 		derive_workspace(&copy->item.workspace, &row->item.workspace);
 	else if (copy->kind == TENANT_PROJECT)
 		derive_project(&copy->item.project, tenant, row);
-	else if (copy->item.team.alerts.webhook_url == row->item.team.alerts.webhook_url)
-		copy->item.team.alerts.source = row->item.team.alerts.source;
+	else
+		derive_team(&copy->item.team, &row->item.team);
 	if (copy->memory.failed)
 		tenant_give(&copy);
 	return copy;

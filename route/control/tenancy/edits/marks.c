@@ -141,17 +141,6 @@ static struct mark mark_of_tag(const struct workspace_settings *workspace, const
 	return mark;
 }
 
-static bool has_tag(const struct key_settings *key, struct slice tag)
-{
-	const struct slice name = slice_cut(&tag, '=');
-
-	for (unsigned i = 0; i < key->tag_count; i++)
-		if (slice_equal(name, slice_of_string(key->tags[i].name)) &&
-			slice_equal(tag, slice_of_string(key->tags[i].value)))
-			return true;
-	return false;
-}
-
 static bool visit_tags(const struct walk *walk, struct caller caller)
 {
 	const struct key_settings *key = &caller.key->item.key;
@@ -161,7 +150,7 @@ static bool visit_tags(const struct walk *walk, struct caller caller)
 		const char *tag = tenant->item.workspace.tag_budgets[i].tag;
 		LOCAL_TEXT(name, MARK_VALUE_BYTES / 2);
 
-		if (has_tag(key, slice_of_string(tag)) &&
+		if (key_counts_for_tag(key, slice_of_string(tag)) &&
 			!visit_as(walk, mark_of_tag(&tenant->item.workspace, tag, &name),
 				mark_hash(caller.hash, slice_of_string(key->workspace))))
 			return false;

@@ -363,8 +363,10 @@ static enum call_step list_prices(struct model_call *call)
 					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens,
 			.subject = call->budget.bounded ? plan->candidates[i].subject : NULL};
-	if (call->budget.bounded)
+	if (call->budget.bounded) {
 		limit->subject = prices[0].subject;
+		call->base.limits.first_model = plan->candidates[0].model;
+	}
 	prices[0].nusd += reservation_ample_nusd(call, &plan->candidates[0]);
 	limit->ask.prices = prices;
 	limit->ask.price_count = plan->candidate_count;

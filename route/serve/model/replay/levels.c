@@ -1,5 +1,6 @@
 #include "route/serve/model/replay/levels.h"
 
+#include "route/serve/call/user.h"
 #include "route/metering/money/budget_report.h"
 #include "route/serve/model/state/queries.h"
 
@@ -279,19 +280,26 @@ static uint64_t percent_of(int64_t nusd, int64_t percent)
 	return (uint64_t)howmany((__int128)nusd * percent, 100);
 }
 
+static int64_t month_percent(struct model_call *call, const struct budget_scope *scope)
+{
+	int64_t percent = budget_month_percent(scope, 1, call_moment(&call->base));
+	int64_t limit_nusd = scope->limits_nusd[BUDGET_MONTHLY];
+
+	if (percent >= 0)
+		note(call, level_budget_line(LEVEL_MONTH_SPENT, scope), percent_of(limit_nusd, percent),
+			percent_of(limit_nusd, percent + 1));
+	return percent;
+}
+
 int64_t levels_month_percent(struct model_call *call)
 {
 	const struct limit_subject *subject = request_key_subject(call->request);
-	int64_t most = -1;
+	struct budget_scope of_user;
+	int64_t most = call_user_scope(&call->base, &of_user) ? month_percent(call, &of_user) : -1;
 
 	for (unsigned i = 0; i < subject->budget_count; i++) {
-		const struct budget_scope *scope = &subject->budgets[i];
-		int64_t percent = budget_month_percent(scope, 1, call_moment(&call->base)),
-			limit = scope->limits_nusd[BUDGET_MONTHLY];
+		int64_t percent = month_percent(call, &subject->budgets[i]);
 
-		if (percent >= 0)
-			note(call, level_budget_line(LEVEL_MONTH_SPENT, scope), percent_of(limit, percent),
-				percent_of(limit, percent + 1));
 		most = MAX(most, percent);
 	}
 	return most;

@@ -65,6 +65,6 @@ void levels_note_rates(struct model_call *call, const struct limit_request *limi
 void levels_note_extension(struct model_call *call, uint64_t attempt); /* for a refused extension */
 void levels_note_money(struct model_call *call);                       /* call before settling */
 
-int64_t levels_month_percent(struct model_call *call); /* as budget_month_percent() of the key's budgets */
+int64_t levels_month_percent(struct model_call *call); /* as budget_month_percent() of the key's and the user's */
 
 #endif

@@ -15,6 +15,7 @@ interface Row {
   scope: string;
   scope_name: string;
   match: string | null;
+  fallback: string | null;
   window: string;
   limit_usd: Nusd;
   starts_at: string;
@@ -76,10 +77,10 @@ export function OwnBudgets({ budgets, per_request_usd, refused }: Allowance & { 
       </div>
     );
   }
-  const name = ({ scope, scope_name, window, match }: Row) => (
+  const name = ({ scope, scope_name, window, match, fallback }: Row) => (
     <Named
       name={`${scope === "user" ? "Yours" : `${sentence(scope)} ${scope_name}`}, ${window}`}
-      detail={match ? `Models ${match}` : "All models"}
+      detail={match ? `Models ${match}${fallback ? `, now served by ${fallback}` : ""}` : "All models"}
     />
   );
   return (

@@ -1,9 +1,10 @@
 // A person's budget, and the dialog that raises it for them alone.
 import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
 import type { Choice, Field } from "../lib/fields";
-import type { JsonObject } from "../lib/json";
+import { type JsonObject, getPath } from "../lib/json";
 import type { Nusd } from "../lib/money";
 import {
+  type OwnSettings,
   type Person,
   type Profile,
   type Who,
@@ -36,11 +37,10 @@ type Limit = Pick<Window, "window" | "match">;
 
 /** Whether this team's lead could raise it, had an admin with more rights not given the person their own. */
 const isSetForAllTeams = (person: Person, { window, match }: Limit) =>
-  boundTo() === "team" && !match && amountOf(person, window)?.source === "own" && mayChangePerson(person);
+  boundTo() === "team" && amountOf(person, window, match)?.source === "own" && mayChangePerson(person);
 
 /** Why the admin cannot raise this person's budget, or null if they can. */
 export function cannotRaisePerson(person: Person, limit: Limit) {
-  if (limit.match) return "The workspace's settings have this budget, for all of its people.";
   if (!mayChangePerson(person)) return "An admin can raise it.";
   return isSetForAllTeams(person, limit)
     ? "It applies in all their teams, so an admin with more rights can raise it."
@@ -55,17 +55,27 @@ interface RaiseProps {
 
 interface FormProps {
   person: Profile;
-  window: string;
+  limit: Limit;
   needed?: Nusd;
   tenants: Tenants;
   onDone: () => void;
 }
 
-function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
+/** A patch replaces the whole list of their own model budgets. */
+function raised({ window, match }: Limit, amount: unknown, own?: OwnSettings): JsonObject {
+  const change = { [`${window}_usd`]: amount };
+  if (!match) return change;
+  const models = (getPath(own, "budget.models") ?? []) as JsonObject[];
+  const others = models.filter((each) => each.match !== match);
+  return { models: [...others, { match, ...models.find((each) => each.match === match), ...change }] };
+}
+
+function RaiseForm({ person, limit, needed, tenants, onDone }: FormProps) {
+  const { window, match } = limit;
   const name = nameOfPerson(person);
   const replaced = boundTo() === "team" ? person.inTeam : person.own;
-  const row = person.windows.find((each) => each.window === window && !each.match);
-  const amount = amountOf(person, window)?.value;
+  const row = person.windows.find((each) => each.window === window && each.match === (match ?? null));
+  const amount = amountOf(person, window, match)?.value;
   const lasting = !!(replaced?.budget ?? replaced?.limits) && !replaced.until;
   const ends = new Map<string, string>();
   if (replaced?.until) ends.set(replaced.until, `Until ${zonedMinute(replaced.until)}, as now`);
@@ -78,7 +88,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
   ];
 
   async function save({ amount, until }: JsonObject) {
-    const patch = { budget: { [`${window}_usd`]: amount }, until: until === FOR_GOOD ? null : until };
+    const patch = { budget: raised(limit, amount, replaced), until: until === FOR_GOOD ? null : until };
     await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
     onDone();
   }
@@ -87,7 +97,7 @@ function RaiseForm({ person, window, needed, tenants, onDone }: FormProps) {
     <>
       <div>
         <p>
-          This changes the budget of <b>{name}</b> alone, for the keys of{" "}
+          This changes the budget of <b>{name}</b> alone{match && ` for the models ${match}`}, for the keys of{" "}
           {boundTo() === "team" ? `the team ${tenants.teamName(person.team ?? "")}` : "all teams"}. The limit is{" "}
           <Money of={amount} />
           {row && isCounted(row) && (
@@ -122,11 +132,11 @@ function RaiseLoaded({ person, ...form }: Omit<FormProps, "person"> & { person: 
   );
 }
 
-function RaiseDialog({ person, limit: { window }, needed, onDone }: RaiseProps & { onDone: () => void }) {
+function RaiseDialog({ person, limit, needed, onDone }: RaiseProps & { onDone: () => void }) {
   const tenants = useTenants();
   return (
     <Loaded from={{ ...tenants.teams, loading: tenants.loading }}>
-      {() => tenants.workspaces.data && <RaiseLoaded {...{ person, window, needed, tenants, onDone }} />}
+      {() => tenants.workspaces.data && <RaiseLoaded {...{ person, limit, needed, tenants, onDone }} />}
     </Loaded>
   );
 }
@@ -152,8 +162,10 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
   const { windows } = person;
   const counted = windows.filter(isCounted);
   function source(row: Window) {
-    const until = { own: person.own, own_in_team: person.inTeam }[String(amountOf(person, row.window)?.source)]?.until;
-    return `${sourceOf(person, row, tenants)}${until && !row.match ? `, until ${zonedMinute(until)}` : ""}`;
+    const until = { own: person.own, own_in_team: person.inTeam }[
+      String(amountOf(person, row.window, row.match)?.source)
+    ]?.until;
+    return `${sourceOf(person, row, tenants)}${until ? `, until ${zonedMinute(until)}` : ""}`;
   }
   const locked = windows.find((row) => isSetForAllTeams(person, row));
   const refuses = ({ window, match }: Window) => refusal?.window === window && refusal.match === match;

@@ -28,7 +28,7 @@ type Source = "own" | "own_in_team" | "team" | "workspace";
 export interface Person extends Who, OwnSettings {
   status: "active" | "disabled"; // wherever that was set
   last_seen: string | null;
-  in_force: { field: string; value: Nusd | number; source: Source }[];
+  in_force: { field: string; match?: string; value: Nusd | number; source: Source }[];
   windows: Window[];
 }
 
@@ -104,13 +104,14 @@ export function useOtherIds(who: Who) {
 }
 
 /** The amount that applies in a window, or to one request, and whose setting it is. */
-export const amountOf = ({ in_force }: Person, window: string) =>
-  in_force.find(({ field }) => field === `${window}_usd`) as { value: Nusd; source: Source } | undefined;
+export const amountOf = ({ in_force }: Person, window: string, match?: string | null) =>
+  in_force.find((each) => each.field === `${window}_usd` && each.match === (match ?? undefined)) as
+    { value: Nusd; source: Source } | undefined;
 
-/** Whose amount applies: "Default of the team Search". A model's budget is the workspace's. */
+/** Whose amount applies: "Default of the team Search". */
 export function sourceOf(person: Person, { window, match }: Pick<Window, "window" | "match">, tenants: Lookup) {
   const { team } = person;
-  const source = match ? "workspace" : amountOf(person, window)?.source;
+  const source = amountOf(person, window, match)?.source;
   const known = tenants.team(team);
   const ofTeam = known ? titleOf(known) : "their team";
   const texts = {
@@ -124,8 +125,9 @@ export function sourceOf(person: Person, { window, match }: Pick<Window, "window
 
 export const shareUsed = (window?: object | null) => (window && isCounted(window) ? share(window) : -1);
 
-/** The window that is nearest to its limit. */
-export const tightest = ({ windows }: Person) => windows.toSorted((a, b) => shareUsed(b) - shareUsed(a))[0];
+/** The window that is nearest to its limit. A model that they were never granted does not count. */
+export const tightest = ({ windows }: Person) =>
+  windows.filter(({ match, limit_usd }) => !match || limit_usd > 0n).toSorted((a, b) => shareUsed(b) - shareUsed(a))[0];
 
 export const personalKeysPath = (workspace?: string, user?: string) =>
   withQuery("/admin/personal-keys?limit=1000", { workspace, user });

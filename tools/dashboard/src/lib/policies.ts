@@ -119,7 +119,7 @@ export const GUARDRAIL_FIELDS: Field[] = [
   },
 ];
 
-/** A key or a workspace inherits what it leaves unset. */
+/** A key, a team or a workspace inherits what it leaves unset. */
 const inherited = (group: string, fields: Field[]) =>
   fields.map((field): Field => ({
     ...field,
@@ -129,21 +129,23 @@ const inherited = (group: string, fields: Field[]) =>
     placeholder: field.kind === "lines" ? undefined : "Inherited",
   }));
 
+export const MODEL_BUDGETS_FIELD: Field = {
+  path: "budget.models",
+  label: "Model budgets",
+  kind: "rows",
+  item: "model budget",
+  fields: [
+    { path: "match", label: "Models that match", required: true, placeholder: "*opus*" },
+    { path: "daily_usd", label: "Their USD a day", kind: "usd" },
+    { path: "weekly_usd", label: "Their USD a week", kind: "usd" },
+    { path: "monthly_usd", label: "Their USD a month", kind: "usd" },
+  ],
+};
+
 /** Of a key, a team or a workspace. */
 export const BUDGET_DETAIL_FIELDS = grouped("Budget: time zone and models", [
   { path: "budget.time_zone", label: "Time zone", choices: Intl.supportedValuesOf("timeZone"), placeholder: "UTC" },
-  {
-    path: "budget.models",
-    label: "Model budgets",
-    kind: "rows",
-    item: "model budget",
-    fields: [
-      { path: "match", label: "Models that match", required: true, placeholder: "*opus*" },
-      { path: "daily_usd", label: "Their USD a day", kind: "usd" },
-      { path: "weekly_usd", label: "Their USD a week", kind: "usd" },
-      { path: "monthly_usd", label: "Their USD a month", kind: "usd" },
-    ],
-  },
+  MODEL_BUDGETS_FIELD,
 ]);
 
 export const useTenantPolicyFields = () => [

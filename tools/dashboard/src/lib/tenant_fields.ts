@@ -2,9 +2,9 @@
 import { type Choice, type Edits, type Field, PROMPT_CACHE_FIELD, grouped, headed } from "./fields";
 import { type JsonObject, getPath } from "./json";
 import { BUDGET_FIELDS, LIMIT_FIELDS, type Key, type Stored, useIds } from "./objects";
-import { BUDGET_DETAIL_FIELDS, useTenantPolicyFields } from "./policies";
+import { MODEL_BUDGETS_FIELD, useTenantPolicyFields } from "./policies";
 import { may } from "./session";
-import { type Tenants, type Workspace, boundTo, idFrom, titleOf } from "./tenants";
+import { type Tenants, boundTo, idFrom, titleOf } from "./tenants";
 
 export const SCOPES = [
   ...["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"],
@@ -52,6 +52,10 @@ const eachPersonFields = (whose: string): Field[] => [
   { path: "users.limits.concurrency", label: `${whose} requests at once`, kind: "limit", placeholder: "No limit" },
 ];
 
+const EACH_PERSONS_MODELS = grouped("Each person's budgets by model", [
+  { ...MODEL_BUDGETS_FIELD, path: "users.budget.models", label: "Each person's models", item: "budget of each person" },
+]);
+
 const LIFTABLE = [
   "daily_usd",
   "weekly_usd",
@@ -72,6 +76,7 @@ function inheriting(prefix: string, fields: Field[]): Field[] {
       const name = path.split(".").at(-1) ?? "";
       return LIFTABLE.includes(name) ? [[name, name.replace("_usd", "")]] : [];
     });
+    if (part === "budget") choices.push(["models", "models"]);
     const inherited = own.map((field) =>
       field.placeholder?.startsWith("No ") ? { ...field, placeholder: "Inherited" } : field,
     );
@@ -124,19 +129,21 @@ const RUN_FIELDS: Field[] = [
 
 const PEOPLE_KEY_FIELDS = [
   ...RUN_FIELDS,
-  { path: "tags", label: "Tags", kind: "tags", placeholder: "cost_center=4100" } as Field,
+  { path: "tags", label: "Tags", kind: "tags", placeholder: "use=agents" } as Field,
   PROMPT_CACHE_FIELD,
 ].map((field) => ({ ...field, path: `people_key.${field.path}` }));
 
 export const useTeamFields = (): Field[] => [
   useModelsField(),
+  { path: "tags", label: "Tags of all its calls", kind: "tags", placeholder: "cost_center=4100" },
   ...BOUNDS,
   ...headed(
     "Each person, in place of the workspace's default",
     inheriting("users.", eachPersonFields("Each person's")),
   ),
+  ...EACH_PERSONS_MODELS,
   ...grouped("Calls of those who sign in", PEOPLE_KEY_FIELDS),
-  ...BUDGET_DETAIL_FIELDS,
+  ...useTenantPolicyFields(),
   ...grouped("Alerts", webhookFields("alerts.")),
 ];
 
@@ -144,12 +151,13 @@ export const PERSON_FIELDS: Field[] = [
   { path: "until", label: "Budget and limits end", kind: "time" },
   { path: "disabled", label: "Disabled", kind: "flag" },
   ...inheriting("", BOUNDS),
+  ...grouped("Budgets by model", [MODEL_BUDGETS_FIELD]),
 ];
 
 export const TAG_BUDGETS_FIELD: Field = {
   path: "tag_budgets",
   label: "Budgets for tags",
-  hint: "Each covers the requests that carry its tag, from their key or from the header X-Gateway-Tags.",
+  hint: "Each covers the requests that carry its tag, from their team, their key or the header X-Gateway-Tags.",
   kind: "rows",
   item: "tag budget",
   terse: true,
@@ -174,6 +182,7 @@ export const useWorkspaceFields = (): Field[] => [
     },
   ]),
   ...grouped("End users", END_USER_FIELDS),
+  ...EACH_PERSONS_MODELS,
   ...grouped("Tag budgets", [TAG_BUDGETS_FIELD]),
   ...grouped("Plan, fee and access", [
     { path: "plan", label: "Plan", placeholder: "enterprise" },
@@ -203,9 +212,9 @@ const KEY_SETTINGS: Field[] = [
   ]),
 ];
 
-/** A bound admin cannot override these settings of a workspace on its keys. */
-function isLocked({ path }: Field, workspace?: Workspace) {
-  const value = getPath(workspace, path);
+/** A bound admin cannot override these settings of a workspace or a team on its keys. */
+function isLocked({ path }: Field, above?: Stored) {
+  const value = getPath(above, path);
   const isSet = Array.isArray(value) ? value.length > 0 : value != null;
   return isSet && boundTo() !== null && /^(cache|prompt_cache|routing|guardrails)\b/.test(path);
 }
@@ -222,11 +231,15 @@ const OWNER_FIELD: Field = {
 
 export function useKeyForm(tenants: Tenants) {
   const settings: Field[] = [useModelsField(), ...KEY_SETTINGS, ...useTenantPolicyFields()];
-  const fieldsIn = (workspace: string, place: Field[]): Field[] => [
+  const fieldsIn = (workspace: string, team: string | null | undefined, place: Field[]): Field[] => [
     { path: "name", label: "Name", required: true },
     ...place,
     ...(mayActForOwner() ? [OWNER_FIELD] : []),
-    ...settings.filter((field) => !isLocked(field, tenants.workspace(workspace))),
+    ...settings.filter(
+      (field) =>
+        !isLocked(field, tenants.workspace(workspace)) &&
+        !(boundTo() === "team" && isLocked(field, tenants.team(team))),
+    ),
   ];
   const teamField = (workspace?: string): Field => ({
     path: "team",
@@ -240,10 +253,14 @@ export function useKeyForm(tenants: Tenants) {
     tenants.team(team as string)?.workspace ?? ((workspace as string) || usualWorkspace(tenants));
   return {
     settings,
-    ofKey: ({ workspace, user }: Key) => fieldsIn(workspace, user && !mayActForOwner() ? [] : [teamField(workspace)]),
+    ofKey: ({ workspace, team, user }: Key) =>
+      fieldsIn(workspace, team, user && !mayActForOwner() ? [] : [teamField(workspace)]),
     /** Once a workspace is `chosen`, only its teams are offered. Until then a team decides the workspace. */
     ofNewKey: (values: JsonObject, chosen?: string) =>
-      fieldsIn(workspaceOf(values), [teamField(chosen), ...(values.team ? [] : [workspaceField(tenants)])]),
+      fieldsIn(workspaceOf(values), values.team as string, [
+        teamField(chosen),
+        ...(values.team ? [] : [workspaceField(tenants)]),
+      ]),
     workspaceOf,
   };
 }

@@ -4,19 +4,12 @@ import { createHash } from "node:crypto";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { line, openBatchWorld, request } from "../support/batch_world.mjs";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
-import { send } from "../support/client.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
+import { CALL_USD, OTHER, settingsOf, those, walk } from "../support/every_call.mjs";
 import { KEY, MASTER_KEY, chat, run, until } from "../support/harness.mjs";
 import { openProjects } from "../support/http_project.mjs";
-import { startIssuer } from "../support/issuers.mjs";
-import { Client } from "../support/mcp_client.mjs";
-import { MODERN, startMcpServer, tool } from "../support/mcp_server.mjs";
-import { MODEL_ROUTES, answerModelRoute } from "../support/model_routes.mjs";
-import { connect, newKey, socketSettings } from "../support/sockets.mjs";
+import { newKey } from "../support/sockets.mjs";
 
-const CALL_USD = 0.1; // of a chat with "gpt"
-const OTHER = { "x-user": "mallory", "x-litellm-customer-id": "mallory", "x-litellm-end-user-id": "mallory" };
-const KINDS = { gpt: "openai", claude: "anthropic", gemini: "gemini", ranker: "cohere" };
 const hashOf = (secret) => createHash("sha256").update(secret).digest("hex");
 const make = (world, list, fields) => must(admin(world, "POST", `/admin/${list}`, { name: "any", ...fields }));
 const setPerson = (world, id, fields) => must(admin(world, "PATCH", `/admin/people/${id}`, fields));
@@ -24,70 +17,6 @@ const get = (world, key, path) => must(ask(world, key, "GET", path));
 const use = (world, key, headers) => ask(world, key, "POST", CHAT, chat("gpt", { max_tokens: 100 }), headers);
 const importKey = (world, secret, by = MASTER_KEY) =>
   ask(world, by, "POST", "/admin/keys", { name: "imported", team: "staff", secret_sha256: hashOf(secret) });
-
-async function settingsOf(world) {
-  const [server, issuer] = await Promise.all([startMcpServer({ tools: [tool("t")] }), startIssuer()]);
-  const { providers, models } = await socketSettings(world);
-  world.closers.push(server, (world.issuer = issuer));
-  world.a.handle = async (asked, response) => {
-    const json = answerModelRoute(`${Buffer.concat(await asked.toArray())}`, asked, response);
-    if (json) response.setHeader("content-type", "application/json").end(JSON.stringify(json));
-  };
-  const [credentials, price] = [[{ api_key: "upstream" }], { input: 0, output: 1000 }];
-  return {
-    http: { litellm_user_headers: true },
-    providers: [
-      ...providers,
-      ...Object.entries(KINDS).map(([name, kind]) => ({ name, kind, base_url: `${world.a.url}/v1`, credentials })),
-    ],
-    models: [...models, ...Object.keys(KINDS).map((id) => ({ id, provider: id, upstream_model: "m", price }))],
-    workspaces: [{ id: "default", users: { header: "x-user", from_body: true } }, { id: "plain" }],
-    teams: [{ id: "staff" }, { id: "thrifty", users: { budget: { daily_usd: 2 * CALL_USD }, limits: { rpm: 50 } } }],
-    identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", keys: [{ team: "staff", personal_keys: 1 }] }] },
-    projects: ["default", "plain"].flatMap((workspace) => [
-      { id: `tools-${workspace}`, workspace, kind: "mcp", servers: [{ name: "s", prefix: "", url: server.url }] },
-      { id: `web-${workspace}`, workspace, kind: "http", routes: [{ name: "all", upstreams: [world.b.url] }] },
-      { id: `app-${workspace}`, workspace, endpoints: [{ slug: "e", model: "gpt" }] },
-    ]),
-  };
-}
-
-function namingOther(path, body, type) {
-  if (!type.includes("json")) return `--b\r\nContent-Disposition: form-data; name="user"\r\n\r\nmallory\r\n${body}`;
-  if (/gemini/.test(path + body)) return body;
-  const name = path.includes("messages") ? { metadata: { user_id: "mallory" } } : { user: "mallory" };
-  return JSON.stringify({ ...JSON.parse(body), ...name });
-}
-
-async function turnAt(world, key, path, event) {
-  const socket = await connect(world, path, { key, headers: OTHER });
-  if (socket.error) return false;
-  socket.say({ type: "response.create", ...event });
-  let type;
-  while (!/^(error|response\.(done|completed))$/.test(type)) ({ type } = await socket.next());
-  socket.close();
-  return type !== "error";
-}
-
-// Makes each kind of call in somebody else's name. Resolves with whether each was served.
-async function walk(world, key, workspace) {
-  const served = [];
-  const ofProjects = ["web", "app"].map((id) => [`/api/${id}-${workspace}/e`, '{"input":"Hi"}', "application/json"]);
-  for (const [path, body, type] of [...MODEL_ROUTES.map((row) => row.with(1, namingOther(...row))), ...ofProjects]) {
-    const { status } = await send(world, "POST", path, { key, body, headers: { ...OTHER, "content-type": type } });
-    served.push([path, status === 200]);
-  }
-  const headers = { authorization: `Bearer ${key}`, ...OTHER };
-  const { result } = await new Client(world.base, `tools-${workspace}`, MODERN, { headers }).call("t");
-  return [
-    ...served,
-    ["mcp", !!result && !result.isError],
-    ["socket", await turnAt(world, key, "/v1/responses", { model: "m", input: "Hi", user: "mallory" })],
-    ["realtime", await turnAt(world, key, "/v1/realtime?model=voice")],
-  ];
-}
-
-const those = (calls, wanted) => calls.filter(([, served]) => served === wanted).map(([name]) => name);
 
 const tests = {
   async "every kind of call counts for the owner, whomever it names"(world) {

@@ -120,6 +120,8 @@ const peopleKey = {
     }
     await tollgate(world, "teams update agents --run-max-calls 0 --tag cost_center=42");
     assert.deepEqual((await served(world, key, { "x-gateway-run": "second" })).tags, { cost_center: "42" });
+    await must(admin(world, "PATCH", "/admin/teams/agents", { tags: null, people_key: { tags: { own: "1" } } }));
+    assert.deepEqual((await served(world, key)).tags, { own: "1" });
     await must(admin(world, "PATCH", "/admin/teams/agents", { people_key: null }));
     await world.crash();
     assert.deepEqual((await served(world, key)).tags, {});

@@ -356,7 +356,7 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
         const metrics = await (await fetch(`${other.base}/metrics`)).text();
         for (const line of [
           `budget_unreachable_total ${cases.length}`,
-          'budget_refusals_total{window="monthly"} 1',
+          'budget_refusals_total{scope="key",window="monthly"} 1',
           "balance_refusals_total 1",
         ])
           assert.ok(metrics.includes(`\ntollgate_${line}\n`), line);

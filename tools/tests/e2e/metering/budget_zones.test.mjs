@@ -526,7 +526,12 @@ const bounds = {
     ])
       assert.match((await world.admin("POST", "/keys", { name: "x", budget })).error.message, words);
     assert.match(
-      (await world.admin("POST", "/workspaces", { id: "x", users: { budget: { models: [twice] } } })).error.message,
+      (
+        await world.admin("POST", "/workspaces", {
+          id: "x",
+          tag_budgets: [{ tag: "a=b", budget: { models: [twice] } }],
+        })
+      ).error.message,
       /cannot have models/,
     );
     const row = { scope: "workspace", id: "default", window: "monthly" },

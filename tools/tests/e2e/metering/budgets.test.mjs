@@ -4,6 +4,7 @@ import crypto from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
+import { budgetRefusals } from "../support/admin.mjs";
 import {
   KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, postAndRead, run, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
@@ -200,7 +201,7 @@ const tests = {
 
   async "refusals are counted by window"(world) {
     for (const window of ["daily", "weekly", "monthly"])
-      assert.ok((await metric(world, `tollgate_budget_refusals_total{window="${window}"}`)) > 0, window);
+      assert.ok((await budgetRefusals(world, window)) > 0, window);
     assert.equal(await metric(world, "tollgate_budget_overruns_total"), 0);
   },
 };

@@ -1,6 +1,6 @@
 // What calls reserve of budgets that are no exact limits. A million of Astra's output tokens cost 40 USD.
 import assert from "node:assert/strict";
-import { admin, metric, receiptOf } from "../support/admin.mjs";
+import { admin, budgetRefusals, receiptOf } from "../support/admin.mjs";
 import { LINE_NUSD, costOf, line, many, openBatchWorld, refuses } from "../support/batch_world.mjs";
 import { ASTRA, chatOf, openBilling, openBillingWithClock } from "../support/billing_provider.mjs";
 import { KEY, chat, until } from "../support/harness.mjs";
@@ -197,7 +197,7 @@ const inCluster = {
 };
 
 const late = forEachAccount("a call that has waited in vain is told to retry", async (world, account) => {
-  const refusals = () => metric(world.nodes[0], 'tollgate_budget_refusals_total{window="daily"}'),
+  const refusals = () => budgetRefusals(world.nodes[0], "daily"),
     before = await refusals();
   await world.openAccount(account(1));
   for (const more of [{}, {}, { max_tokens: 20000 }]) await world.sendTogether(1, chatOf(50, more));

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WebSocket } from "ws";
 import { ownClock } from "../../faults/host.mjs";
-import { metric, receiptOf } from "../support/admin.mjs";
+import { budgetRefusals, receiptOf } from "../support/admin.mjs";
 import { until } from "../support/harness.mjs";
 import { ASTRA, OPUS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
 
@@ -145,7 +145,7 @@ const anywhere = {
   },
 
   async "a crowd of short chats is served, and none counts as refused"(world) {
-    const refusals = () => metric(world.nodes[0], 'tollgate_budget_refusals_total{window="monthly"}'),
+    const refusals = () => budgetRefusals(world.nodes[0], "monthly"),
       before = await refusals();
     await world.openAccount(ofKey(0.25));
     await sendTogether(world, 40, shortChat);
@@ -285,7 +285,7 @@ const late = {
     await world.pass(10, 0);
     for (const { status, headers } of await Promise.all(world.calls.slice(1)))
       assert.deepEqual([status, headers["x-should-retry"]], [402, "true"]);
-    assert.equal(await metric(world.nodes[0], 'tollgate_budget_refusals_total{window="monthly"}'), 2);
+    assert.equal(await budgetRefusals(world.nodes[0], "monthly"), 2);
   },
 
   async "a stream is kept alive, and gets its money after an answer of over two minutes"(world) {
@@ -302,7 +302,7 @@ const late = {
     const { answers } = await callBesideStream(world, { key: { budget: { weekly_usd: 1 } } }, ["mcp", "http", "batch"]);
     await until(() => world.pass(46, 0).then(() => Promise.race([answers, sleep(1000)])), "the tools are refused");
     for (const text of await answers) assert.match(text, /Try again when those requests have ended/);
-    assert.equal(await metric(world.nodes[0], 'tollgate_budget_refusals_total{window="weekly"}'), 3);
+    assert.equal(await budgetRefusals(world.nodes[0], "weekly"), 3);
   },
 
   async "after 225 s a stream gets an error event"(world) {

@@ -53,8 +53,7 @@ const addsUp =
         await spend("two-key", "job=a,job=b");
         await spend("two-key", "jobs=c");
         await spend("three-key");
-        for (let i = 0; i < 36; i++)
-          await spend("three-key", Array.from({ length: 15 }, (_, k) => `many=${i}.${k}`).join(",")); // more rows than one piece has
+        for (let i = 0; i < 540; i++) await spend("three-key", `many=${i}`); // more rows than one piece has
         const december = total;
         setTime("2032-01-01T01:00Z");
         await until(async () => (await get(nodes[0], "status")).headers.get("date").includes("Jan"), "it is January");
@@ -77,7 +76,7 @@ const addsUp =
         assert.deepEqual(await names("", "workspace", "team", "requests"), [
           "default/search/2",
           "default/search-2/2",
-          "default-2//37",
+          "default-2//541",
         ]);
         assert.deepEqual(await names("by=tag&tag=job", "workspace", "value"), [
           "default/",
@@ -85,7 +84,7 @@ const addsUp =
           "default/b",
           "default-2/",
         ]);
-        assert.equal(new Set(await names("by=tag&tag=many", "workspace", "value")).size, 36 * 15 + 2);
+        assert.equal(new Set(await names("by=tag&tag=many", "workspace", "value")).size, 540 + 2);
         assert.deepEqual((await names("by=key", "key_name")).sort(), ["'=cmd()", "three", "two"]);
         for (const query of [
           "",

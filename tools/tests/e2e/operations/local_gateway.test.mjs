@@ -96,7 +96,7 @@ const tests = {
     assert.deepEqual(
       [
         code,
-        /"zzzzz" \(expected one of id, display_name, workspace, budget, limits, models, users, people_key, alerts\)/.test(
+        /"zzzzz" \(expected one of id, display_name, workspace, budget, limits, models, users, people_key, alerts, agents, tags, guardrails, routing\)/.test(
           stderr,
         ),
       ],

@@ -135,7 +135,7 @@ async function storeEverything(world) {
       from_body: true,
       required: true,
       max: 77,
-      budget: { ...OF_PERSON, time_zone: "Asia/Tokyo" },
+      budget: { ...BUDGET, time_zone: "Asia/Tokyo" },
       limits: LIMITS,
     },
     tag_budgets: [{ tag: "job=nightly", budget: { ...OF_PERSON, reserve_output_tokens: 1024 } }],
@@ -184,8 +184,12 @@ async function storeEverything(world) {
     budget: BUDGET,
     limits: LIMITS,
     models: ["openai/*"],
-    users: { budget: OF_PERSON, limits: LIMITS },
+    users: { budget: { ...OF_PERSON, models: BUDGET.models }, limits: LIMITS },
     alerts: alerts(id),
+    agents: { claude_code: { model: MODEL } },
+    tags: { centre: "4712" },
+    guardrails,
+    routing: workspace.routing,
     people_key: {
       runs: { budget_usd: 5, max_calls: 6, max_minutes: 0.5, required: true },
       tags: { cost_center: "4711" },
@@ -466,7 +470,7 @@ const tests = {
       ([path, value]) => /^(workspaces|teams)/.test(path) && stored.get(path.replace("plain", "search")) === value,
     );
     // A field with a value cannot be in `unlimited` too.
-    const cannotBeSet = /\.(id|object|workspace|users.budget.models|unlimited)$|^teams.plain.users.budget.time_zone/;
+    const cannotBeSet = /\.(id|object|workspace|unlimited)$|^teams.plain.users.budget.time_zone/;
     assert.deepEqual(
       unset.filter(([path]) => !cannotBeSet.test(path)),
       [],

@@ -16,6 +16,13 @@ export function admin(node, method, path, body) {
   });
 }
 
+// Of all scopes.
+export async function budgetRefusals(node, window) {
+  const series = new RegExp(`^tollgate_budget_refusals_total\\{scope="\\w+",window="${window}"\\} (\\d+)`, "gm");
+  const counts = [...(await admin(node, "GET", "/metrics")).text.matchAll(series)].map(([, count]) => Number(count));
+  return counts.reduce((sum, count) => sum + count);
+}
+
 // A name without labels finds the first series of that name. A series has to exist, unless `absent` gives its value.
 export async function metric(node, series, { absent } = {}) {
   const lines = (await admin(node, "GET", "/metrics")).text.split("\n");

@@ -11,6 +11,7 @@ import { SERVICE_KEY, startMeteredAzure } from "../support/guard_services.mjs";
 import { MASTER_KEY, postAndRead, run, startMock, temporaryFolder } from "../support/harness.mjs";
 import { discovery, startIssuer } from "../support/issuers.mjs";
 import { playDay } from "./agents.mjs";
+import { SEATS } from "./draw.mjs";
 
 const ROLLOUT = read("docs/rollout.md").replaceAll("\\\n", ""),
   AGENTS = read("docs/coding-agents.md").replaceAll("\\\n", "");
@@ -20,6 +21,12 @@ const KEY_FLAGS = [...flagsOf(AGENTS, "keys create --name agent"), ...flagsOf(AG
 const amountOf = (flags, name) => Number(flags[flags.indexOf(name) + 1]);
 
 export const KEY_TPM = amountOf(KEY_FLAGS, "--tpm");
+
+// Each person has a budget for Opus. Where they call it at Anthropic, that is the one of which `leftUsd` is left.
+const opusBudget = (usd) => `*opus*=${usd}`;
+const TEAM_POLICIES = ["--user-model-monthly-usd", opusBudget(100)],
+  MASKED_TEAM_POLICIES = ["--pii-detection", "true", "--pii-action", "mask"];
+const knowsPolicies = (node) => fs.readFileSync(`${node.build}/tollgate`).includes("user-model-monthly-usd"); // 0.6.0 does not
 
 // A person's budget, and the least that applies to their session.
 export const budgetUsd = ({ signsIn, leftUsd }) =>
@@ -168,9 +175,9 @@ async function command(node, ...words) {
   return stdout;
 }
 
-async function virtualKeyOf(node, { name, team, isMasked }) {
+async function virtualKeyOf(node, { name, team, isMasked }, hasPolicies) {
   const made = await command(node, "keys", "create", "--name", name, "--team", team, ...KEY_FLAGS);
-  if (isMasked) {
+  if (isMasked && !(hasPolicies && team === "masked")) {
     const { status, text } = await node.admin("PATCH", `/admin/keys/${made.match(/vk_\w+/)[0]}`, {
       guardrails: MASKING,
     });
@@ -179,7 +186,7 @@ async function virtualKeyOf(node, { name, team, isMasked }) {
   return made.match(/^secret: (.*)/m)[1];
 }
 
-async function personalKeyOf(node, issuer, { name, team, leftUsd }) {
+async function personalKeyOf(node, issuer, { name, team, leftUsd, seat }, hasPolicies) {
   const token = await issuer.token({
     sub: name,
     email: `${name}@example.com`,
@@ -188,7 +195,9 @@ async function personalKeyOf(node, issuer, { name, team, leftUsd }) {
   });
   const { status, text } = await postAndRead(node, "/v1/me/keys", { name: "agent" }, { key: token });
   assert.equal(status, 201, text);
-  if (leftUsd) await command(node, "people", "update", `${name}@example.com`, "--monthly-usd", `${leftUsd}`);
+  const isOfOpus = hasPolicies && seat.model === SEATS.anthropic.model && !seat.fallback;
+  const flags = isOfOpus ? ["--model-monthly-usd", opusBudget(leftUsd)] : ["--monthly-usd", `${leftUsd}`];
+  if (leftUsd) await command(node, "people", "update", `${name}@example.com`, ...flags);
   return JSON.parse(text).secret;
 }
 
@@ -244,9 +253,18 @@ export const playThrough = (build, { people, conditions }, nodes, { measure, has
       ["test", "test"],
       "both webhooks work",
     );
-    for (const team of teams) await command(first, "teams", "create", team, ...TEAM_FLAGS);
+    const hasPolicies = knowsPolicies(first);
+    for (const team of teams) {
+      const policies = [...TEAM_POLICIES, ...(team === "masked" ? MASKED_TEAM_POLICIES : [])];
+      await command(first, "teams", "create", team, ...TEAM_FLAGS, ...(hasPolicies ? policies : []));
+    }
     for (const person of people)
-      keys.set(person, await (person.signsIn ? personalKeyOf(first, issuer, person) : virtualKeyOf(first, person)));
+      keys.set(
+        person,
+        await (person.signsIn
+          ? personalKeyOf(first, issuer, person, hasPolicies)
+          : virtualKeyOf(first, person, hasPolicies)),
+      );
     let requestCount = 0;
     const nextBase = () => cluster.nodes[requestCount++ % nodes].base;
     const restarted =

@@ -125,7 +125,7 @@ function addAgents(draw, peakS) {
   add(STORIES.loadedTool, SEATS.anthropic, session(0, 40000, loading), { signsIn: false, isMasked: true });
 }
 
-// Adds to the drawn people, and returns the providers' conditions. Masking is a setting of a virtual key.
+// Adds to the drawn people, and returns the providers' conditions.
 export function addHardships(draw, dayS) {
   const peakS = Math.max(0, Math.round((dayS - PEAK_S) / 2));
   for (const [i, person] of draw.people.filter(({ story }) => !story).entries())
