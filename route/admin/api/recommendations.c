@@ -49,7 +49,8 @@ static struct review review_of(const struct report *report, struct slice wanted)
 		.coverage = report->coverage,
 		.wanted = wanted,
 		.store = report->services->store,
-		.cancelled = &report->cancelled};
+		.cancelled = &report->cancelled,
+		.shelf = weekly_shelf(report->services->weekly)};
 }
 
 /* ---- the list ---- */

@@ -1,9 +1,13 @@
 /* See recommendations.h. */
 #include "route/admin/recommendations/rules.h"
 
+#include "route/admin/recommendations/shelf.h"
+
 #include <errno.h>
 #include <math.h>
 #include <stdarg.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum { RECEIPTS_MAX = 2000000, OPEN_MAX = 100 /* of a kind */, MONTH_DAYS = 30 };
 
@@ -87,7 +91,8 @@ int64_t review_monthly(const struct review *review, double amount, uint64_t sinc
 	const struct coverage *coverage = &review->coverage;
 	double span_ns = (double)coverage->until_ns - (double)MAX(since_ns, coverage->since_ns);
 
-	return llround(amount * MONTH_DAYS * LIMIT_DAY_NS / fmax(span_ns, review->cut_short ? NS_PER_S : LIMIT_DAY_NS));
+	return llround(amount * MONTH_DAYS * LIMIT_DAY_NS /
+		       fmax(span_ns, review->reading.cut_short ? NS_PER_S : LIMIT_DAY_NS));
 }
 
 /* ---- the parts of a review ---- */
@@ -106,8 +111,10 @@ void review_add_decided(struct review *review, struct slice record)
 		return;
 	word = recommendation_rules[decided.kind]->counts_all ? SLICE("*") : recommendation_word(&decided, 0);
 	kept = keep(review, &decided);
-	if (kept && kept->status == RECOMMENDATION_APPLIED &&
-		!trie_put(&review->applied, row_name(memory, word, slice_of_string(kept->id)), kept, NULL))
+	if (!kept || kept->status != RECOMMENDATION_APPLIED)
+		return;
+	review->applied_hash = XXH3_64bits_withSeed(record.data, record.size, review->applied_hash);
+	if (!trie_put(&review->applied, row_name(memory, word, slice_of_string(kept->id)), kept, NULL))
 		fail(review, -ENOMEM);
 }
 
@@ -145,7 +152,7 @@ void review_add_receipt(struct review *review, const struct receipt *receipt)
 void review_conclude(struct review *review)
 {
 	review->coverage.receipts = review->traffic.receipts;
-	if (review->cut_short)
+	if (review->reading.cut_short)
 		review->coverage.since_ns = review->traffic.first_ns;
 	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS; kind++) {
 		review->rule = recommendation_rules[kind];
@@ -236,26 +243,53 @@ static int read_receipt(void *context, uint64_t block, struct slice record, cons
 
 	(void)block;
 	(void)record;
-	if (receipt->wall_ns >= review->coverage.since_ns)
+	if (receipt->wall_ns >= review->reading.since_ns)
 		review_add_receipt(review, receipt);
-	review->cut_short = review->traffic.receipts == RECEIPTS_MAX;
-	return review_goes_on(review) ? review->cut_short : review->err;
+	return review_goes_on(review) ? 0 : review->err;
+}
+
+static int read_receipt_up_to_max(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+{
+	struct review *review = context;
+	int err = read_receipt(review, block, record, receipt);
+
+	review->reading.block_count = review->reading.end_block - block;
+	review->reading.cut_short = review->traffic.receipts == RECEIPTS_MAX;
+	return err ? err : review->reading.cut_short;
+}
+
+static int read_receipts(struct review *review)
+{
+	struct review_reading *reading = &review->reading;
+	struct scan scan;
+	int err;
+
+	if (review->shelf && shelf_take(review->shelf, review, &scan)) {
+		reading->end_block = scan.end_block;
+		return scan_run(&scan, false, read_receipt, review);
+	}
+	err = scan_open(&scan, review->store, reading->since_ns, UINT64_MAX);
+	if (err)
+		return err;
+	reading->first_block = scan.first_block;
+	reading->end_block = scan.end_block;
+	err = scan_run(&scan, true, read_receipt_up_to_max, review);
+	return MIN(err, 0);
 }
 
 int review_run(struct review *review)
 {
-	struct scan scan;
-	int result;
-
 	review->total = read_total;
-	review->coverage.since_ns = review->coverage.until_ns - TRAFFIC_DAYS * LIMIT_DAY_NS;
+	review->reading.since_ns = review->coverage.until_ns - TRAFFIC_DAYS * LIMIT_DAY_NS;
 	fail(review, records_read(review->store, RECORDS_RECOMMENDATIONS, SLICE_NONE, false, read_decided, review));
-	if (review->wanted.data && trie_find(&review->all, review->wanted))
+	if (review->err || (review->wanted.data && trie_find(&review->all, review->wanted)))
 		return review->err;
-	fail(review, scan_open(&scan, review->store, review->coverage.since_ns, UINT64_MAX));
-	result = review->err ? review->err : scan_run(&scan, true, read_receipt, review);
-	if (result < 0)
-		return result;
+	fail(review, read_receipts(review));
+	if (review->err)
+		return review->err;
+	review->coverage.since_ns = review->reading.since_ns;
 	review_conclude(review);
+	if (review->shelf && !review->err)
+		shelf_put(review->shelf, review);
 	return review->err;
 }

@@ -169,7 +169,7 @@ static void find_wide(struct review *review)
 		const struct key_settings *key = key_find_by_id(review->traffic.snapshot->keys, at->name);
 		const struct key_traffic *used = at->value;
 
-		if (review->cut_short || !review_goes_on(review))
+		if (review->reading.cut_short || !review_goes_on(review))
 			return;
 		if (is_well_known(review, used) && !used->roams && review_key_is_active(review, key) && !key->people &&
 			keeps_receipts(review, key))

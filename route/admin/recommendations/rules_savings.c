@@ -12,7 +12,7 @@ void savings_estimate(const struct review *review, struct recommendation *draft,
 
 	draft->estimate = review_monthly(review, saved_nusd, first_ns);
 	draft->before[BEFORE_MONTHLY_REQUESTS] = review_monthly(review, (double)requests, first_ns);
-	if (now_ns - first_ns < LIMIT_DAY_NS && !review->cut_short)
+	if (now_ns - first_ns < LIMIT_DAY_NS && !review->reading.cut_short)
 		WRITE(sentence, " The receipts cover less than a day, so the estimate assumes that each day brings as "
 				"many requests as they show.");
 	else

@@ -175,8 +175,8 @@ static void add_prefix(struct traffic *traffic, const struct receipt *receipt, c
 	if (!prefix)
 		return;
 	for (unsigned i = 0; i < MIN(prefix->samples, PREFIXES_KEPT); i++)
-		repeats |=
-			prefix->latest[i].hash == hash && prefix->latest[i].wall_ns < receipt->wall_ns + PREFIX_GAP_NS;
+		repeats |= prefix->latest[i].hash == hash &&
+			   traffic_are_near(prefix->latest[i].wall_ns, receipt->wall_ns, PREFIX_GAP_NS);
 	prefix->latest[prefix->samples % PREFIXES_KEPT].hash = hash;
 	prefix->latest[prefix->samples % PREFIXES_KEPT].wall_ns = receipt->wall_ns;
 	prefix->samples++;

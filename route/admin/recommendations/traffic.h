@@ -1,4 +1,5 @@
-/* Summarizes recent receipts for the rules. Receipts are added roughly from the newest to the oldest. Pure. */
+/* Summarizes recent receipts for the rules. Receipts are added roughly from the newest to the oldest, and a few new
+ * ones afterwards. Pure. */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 
@@ -149,6 +150,11 @@ struct traffic_call {
 	const struct workspace_settings *workspace;
 	struct replay_inputs inputs;
 };
+
+static inline bool traffic_are_near(uint64_t one_ns, uint64_t other_ns, uint64_t gap_ns)
+{
+	return one_ns < other_ns + gap_ns && other_ns < one_ns + gap_ns;
+}
 
 /* Finds or creates a row. Returns NULL if the table is full, or memory is out. */
 void *traffic_row(struct traffic *traffic, struct trie *rows, struct slice name, size_t size);

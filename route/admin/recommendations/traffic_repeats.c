@@ -58,7 +58,7 @@ static bool is_repeat(
 {
 	struct sighting *sighting = sighting_of(traffic, receipt, kind, receipt->prompt_tokens << 32 | hash);
 
-	if (sighting->wall_ns && sighting->wall_ns < receipt->wall_ns + ttl_ns)
+	if (sighting->wall_ns && traffic_are_near(sighting->wall_ns, receipt->wall_ns, ttl_ns))
 		return true;
 	sighting->wall_ns = receipt->wall_ns;
 	return false;
@@ -121,8 +121,7 @@ static void read_turn(struct turn_traffic *turns, const struct model_settings *m
 {
 	uint64_t read = earlier->prompt_tokens, all = later->prompt_tokens;
 
-	if (!read || all <= read || later->wall_ns >= earlier->wall_ns + PROMPT_CACHE_NS ||
-		earlier->wall_ns >= later->wall_ns + PROMPT_CACHE_NS)
+	if (!read || all <= read || !traffic_are_near(earlier->wall_ns, later->wall_ns, PROMPT_CACHE_NS))
 		return;
 	turns->read_turns++;
 	turns->read_tokens += read;

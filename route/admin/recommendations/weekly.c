@@ -4,7 +4,7 @@
 #include "core/heap.h"
 #include "core/metrics_print.h"
 #include "core/pack.h"
-#include "route/admin/recommendations/recommendations.h"
+#include "route/admin/recommendations/shelf.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -34,11 +34,17 @@ struct weekly {
 	atomic_bool unsaved;
 	uint64_t pause_until_ns; /* monotonic */
 	struct run *run;         /* NULL: none is under way */
+	struct shelf shelf;
 	struct records_write write;
 	bool writing;
 	struct record record;
 	char value[RECORD_BYTES];
 };
+
+struct shelf *weekly_shelf(struct weekly *weekly)
+{
+	return weekly ? &weekly->shelf : NULL;
+}
 
 void weekly_set_counts(struct weekly *weekly, const unsigned counts[static RECOMMENDATION_TYPES])
 {
@@ -196,6 +202,7 @@ static void end_run(struct weekly *weekly)
 
 void weekly_tick(struct weekly *weekly, struct shard *shard, struct snapshot *snapshot)
 {
+	shelf_tidy(&weekly->shelf, snapshot, shard_wall_ns(shard));
 	if (weekly->run && weekly->run->done)
 		end_run(weekly);
 	if (!weekly->writing && atomic_exchange(&weekly->unsaved, false))
@@ -221,6 +228,8 @@ int weekly_open(struct weekly **out, struct store *store, struct log *log, bool 
 
 void weekly_stop(struct weekly *weekly)
 {
+	if (weekly)
+		shelf_tidy(&weekly->shelf, NULL, 0);
 	if (!weekly || !weekly->run)
 		return;
 	weekly->run->cancelled = true;

@@ -22,6 +22,7 @@ void weekly_stop(struct weekly *weekly);  /* after that thread has ended, and be
 void weekly_close(struct weekly *weekly); /* after the store has closed */
 
 /* For any thread. These accept NULL, for a node that makes no weekly run. */
+struct shelf *weekly_shelf(struct weekly *weekly); /* for the reviews of requests; the ticks keep it tidy */
 void weekly_set_counts(struct weekly *weekly, const unsigned counts[static RECOMMENDATION_TYPES]);
 void weekly_count_decision(struct weekly *weekly, enum recommendation_type type, bool reopens);
 void weekly_print_status(const struct weekly *weekly, struct text *json); /* a member of an object */

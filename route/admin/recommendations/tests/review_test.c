@@ -385,7 +385,7 @@ static void wide_key(void **state)
 		struct receipt receipt;
 
 		begin(cases[i].in_cluster);
-		review.cut_short = cases[i].cut_short;
+		review.reading.cut_short = cases[i].cut_short;
 		receipt = served(cases[i].model);
 		receipt.decision.automatic = cases[i].automatic;
 		for (unsigned n = 0; n < cases[i].calls; n++) {

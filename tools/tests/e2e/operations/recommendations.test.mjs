@@ -5,6 +5,7 @@ import { clusterSuite } from "../support/cluster_world.mjs";
 import { openDated } from "../support/dated_world.mjs";
 import { KEY, chat, eventually, post } from "../support/harness.mjs";
 import { EASY, admin } from "../support/mixed_traffic.mjs";
+import { openWeek } from "../support/week.mjs";
 
 const configuration = (
   origin,
@@ -219,7 +220,36 @@ const clustered = {
   },
 };
 
+const visitedAgain = {
+  async "a further visit adds the new receipts, and finds what a reading of all receipts finds"(world) {
+    const visit = async () => {
+      const { coverage, data } = await admin(world, "GET", "/recommendations");
+      const repeats = data.find(({ kind, subject }) => kind === "cache" && subject === id);
+      return { since: coverage.since, found: [coverage.receipts, data.map((one) => one.id)], repeats };
+    };
+    const { id } = (await admin(world, "GET", "/keys")).data.find(({ name }) => name === "idle");
+    const repeat = (times) => call(world, world.keys.idle, "south/medium", times);
+    await repeat(6);
+    const first = await visit();
+    await repeat(14);
+    const second = await visit();
+    assert.deepEqual([second.since, second.found[0]], [first.since, first.found[0] + 14]);
+    assert.ok(!first.repeats && second.repeats);
+    await world.gateway.reload(world.config);
+    const whole = await visit();
+    assert.notEqual(whole.since, first.since);
+    assert.deepEqual([second.found, second.repeats.evidence], [whole.found, whole.repeats.evidence]);
+
+    await decide(world, whole.repeats, "apply?manual=true");
+    for (const requests of [3, 6]) {
+      await repeat(3);
+      assert.equal((await visit()).repeats.outcome.requests, requests);
+    }
+  },
+};
+
 export const suites = [
+  { name: "recommendations, again", open: openWeek, tests: visitedAgain },
   { name: "recommendations", open, tests },
   clusterSuite("recommendations, cluster", {}, clustered),
 ];
