@@ -4,7 +4,6 @@
  */
 #include "route/serve/batches/intake.h"
 
-#include "core/array.h"
 #include "core/pack.h"
 #include "route/metering/money/price_names.h"
 #include "route/serve/call/guard_policy.h"
@@ -349,17 +348,39 @@ static enum call_step record_checks(struct intake *intake)
 	return checks->demands.data ? CALL_NEXT : object_fail_memory(call);
 }
 
+/* A radix sort, since qsort() would hold the shard for 10 ms. `spare` has room for as many. */
+static void sort_entries(uint64_t *entries, uint64_t *spare, size_t count)
+{
+	enum { DIGIT_BITS = 11, DIGITS = 1 << DIGIT_BITS, PASSES = 6 /* even, so that the last one fills `entries` */ };
+
+	for (unsigned pass = 0; pass < PASSES; pass++) {
+		const uint64_t *from = pass % 2 ? spare : entries;
+		uint64_t *to = pass % 2 ? entries : spare;
+		uint32_t starts[DIGITS + 1] = {0};
+
+		for (size_t i = 0; i < count; i++)
+			starts[(from[i] >> pass * DIGIT_BITS) % DIGITS + 1]++;
+		for (unsigned digit = 1; digit < DIGITS; digit++)
+			starts[digit] += starts[digit - 1];
+		for (size_t i = 0; i < count; i++)
+			to[starts[(from[i] >> pass * DIGIT_BITS) % DIGITS]++] = from[i];
+	}
+}
+
 /* Results are told apart by their custom_id, so two requests with one would be billed as one. */
 enum call_step lines_close(struct intake *intake)
 {
 	struct object_call *call = intake->call;
 	struct job_record *record = &call->record;
-	uint64_t *entries = (uint64_t *)(void *)intake->entries.data;
+	uint64_t *entries = (uint64_t *)(void *)intake->entries.data, *spare;
 	struct packer mixed = packer_over(entries, intake->entries.size);
 
 	if (!record->line_count)
 		return object_refuse(call, SLICE("invalid_batch_line"), SLICE("The file has no lines."), SLICE("file"));
-	qsort(entries, record->line_count, sizeof(*entries), array_compare_u64);
+	spare = arena_alloc(&call->base.request->arena, intake->entries.size);
+	if (!spare)
+		return object_fail_memory(call);
+	sort_entries(entries, spare, record->line_count);
 	for (size_t i = 1; i < record->line_count; i++)
 		if (entries[i] / JOB_MODELS_MAX == entries[i - 1] / JOB_MODELS_MAX)
 			return object_refuse(call, SLICE("duplicate_custom_id"),

@@ -102,11 +102,19 @@ static bool scan_frame(struct splitter *s, char c)
 	return s->closed || c == ',';
 }
 
+/* Most of an item is plain text in strings. The padding ends the search. False: no byte is left. */
+static bool skip_plain_text(struct splitter *s)
+{
+	if (s->depth && s->in_string && !s->escaped)
+		s->scanned += strcspn(s->text.data + s->scanned, "\"\\");
+	return s->scanned < s->text.size;
+}
+
 enum split splitter_next_request(struct splitter *s, bool ended, struct slice *request)
 {
 	if (!s->expected)
 		s->expected = "{\"requests\":[";
-	while (s->scanned < s->text.size) {
+	while (skip_plain_text(s)) {
 		char c = s->text.data[s->scanned++];
 
 		if (!s->depth) {
