@@ -3,14 +3,16 @@ import { line, many, openBatchWorld, request, secretOf } from "../../../tools/te
 import { until } from "../../../tools/tests/e2e/support/harness.mjs";
 import { admin, ask } from "../ask.mjs";
 
+const BOUNDARY = "boundary-of-the-benchmark-0123456789";
+
 const batches = ({ build }) => openBatchWorld(build, { batch: "budget: { monthly_usd: 1000000 }" });
 const call = (world, method, target, body, headers) =>
   ask(world, method, target, { key: secretOf("batch"), body, headers });
 
 async function upload(world, purpose, content) {
-  const part = (name, value) => `--b\r\nContent-Disposition: form-data; name=${name}\r\n\r\n${value}\r\n`;
-  const form = `${part('"purpose"', purpose)}${part('"file"; filename="lines.jsonl"', content)}--b--\r\n`;
-  const headers = { "content-type": "multipart/form-data; boundary=b", "x-gateway-provider": "openai" };
+  const part = (name, value) => `--${BOUNDARY}\r\nContent-Disposition: form-data; name=${name}\r\n\r\n${value}\r\n`;
+  const form = `${part('"purpose"', purpose)}${part('"file"; filename="lines.jsonl"', content)}--${BOUNDARY}--\r\n`;
+  const headers = { "content-type": `multipart/form-data; boundary=${BOUNDARY}`, "x-gateway-provider": "openai" };
   return (await call(world, "POST", "/v1/files", form, headers)).json.id;
 }
 

@@ -42,6 +42,7 @@ export const rows = [
   row("receipts-latency", get("/receipts/latency?by=model")),
   row("receipts-export", get("/receipts?format=csv")),
   row("spend-by-two", get("/spend/breakdown?by=team&then=model")),
+  row("spend-by-credential", get("/spend/breakdown?by=credential&then=requested_model")),
   row("spend-by-key", get("/spend?by=key&from=2020-01-01")),
   row("spend-usage", get("/usage?by=key")),
   row("spend-statement", get(`/statement?month=${month}&by=user&time_zone=Europe/Berlin`)),
