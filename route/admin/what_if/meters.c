@@ -263,7 +263,7 @@ static void add_line(struct meters *meters, struct lines *lines, struct what_if_
 {
 	size_t size = sizeof(struct drift) + (line.type->slides ? 2 * sizeof(struct limit_sliding) : 0);
 
-	line.drift = row_of(&meters->drifts, slice_of(&line.meter, sizeof(line.meter)), size);
+	line.drift = row_table_add(&meters->drifts, slice_of(&line.meter, sizeof(line.meter)), size);
 	if (!line.drift)
 		meters->err = -ENOMEM;
 	if (meters->err)

@@ -10,11 +10,12 @@
 
 #include "route/serve/model/state/call.h"
 #include "route/admin/what_if/outcome.h"
+#include "route/admin/what_if/row_table.h"
 
 struct meters {
 	const struct store *store;
 	uint32_t first_day, today; /* spend before first_day comes from the store's totals */
-	struct trie drifts;
+	struct row_table drifts;   /* by their meter's address */
 	int err; /* the first error; later results are meaningless */
 };
 

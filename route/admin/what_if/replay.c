@@ -95,8 +95,7 @@ static struct rerun *begin(struct what_if_replay *replay, const struct receipt *
 		.holds = 1,
 		.id = receipt->request_id,
 		.received_ns = receipt->wall_ns,
-		.received_wall_ns = receipt->wall_ns,
-		.workspace = tenant_index_item(world->snapshot->keys, TENANT_WORKSPACE, receipt->workspace)};
+		.received_wall_ns = receipt->wall_ns};
 	arena_init(&rerun->request.arena, &world->shard.arenas, REQUEST_ARENA_BYTES_MAX);
 	rerun->call = model_call_make(&rerun->request, api_of(receipt));
 	if (rerun->call)
@@ -126,18 +125,34 @@ static struct slice budgeted_tags(struct request *request, const struct receipt 
 	return text_or(&header, SLICE_NONE);
 }
 
+/* Returns 0, 401 or -ENOMEM. The snapshot's tables are slow to search, so each key is looked up there once. */
+static int set_key(struct what_if_replay *replay, struct request *request, const struct receipt *receipt)
+{
+	const struct snapshot *snapshot = request->snapshot;
+	struct caller *caller = row_table_add(&replay->callers, receipt->key_id, sizeof(*caller));
+
+	if (!caller)
+		return -ENOMEM;
+	if (!caller->key && (caller->key = key_find_by_id(snapshot->keys, receipt->key_id)))
+		caller->subject = limit_subject_of(snapshot->limits, caller->key);
+	request->key = caller->key;
+	request->subject = caller->subject;
+	request->workspace = caller->key ? caller->subject->workspace
+					 : tenant_index_item(snapshot->keys, TENANT_WORKSPACE, receipt->workspace);
+	return caller->key ? 0 : 401;
+}
+
 /* Returns the status of a rejection, 0 or -ENOMEM. A key counts as valid if the configuration knows it. */
 static int find_caller(struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt)
 {
 	struct request *request = &rerun->request;
-	const struct key_settings *key = key_find_by_id(request->snapshot->keys, receipt->key_id);
 	struct model_call *call = rerun->call;
 	const struct limit_subject *subject;
-	int err = 0;
+	int err = set_key(replay, request, receipt);
+	const struct key_settings *key = request->key;
 
-	if (!key)
-		return 401;
-	request_set_key(request, key);
+	if (err)
+		return err;
 	if (receipt->endpoint.data) {
 		call->base.endpoint = endpoint_find(request->snapshot->endpoints, receipt->endpoint);
 		if (!call->base.endpoint || !endpoint_is_of(call->base.endpoint, key))
@@ -457,7 +472,8 @@ int replay_book(struct what_if_replay *replay, const struct receipt *receipt)
 void replay_fini(struct what_if_replay *replay)
 {
 	timeline_fini(&replay->endings, end);
-	trie_fini(&replay->meters.drifts);
-	trie_fini(&replay->speeds.rows);
+	row_table_fini(&replay->callers);
+	row_table_fini(&replay->meters.drifts);
+	row_table_fini(&replay->speeds.rows);
 	world_close(replay->world);
 }

@@ -14,6 +14,7 @@
 struct what_if_replay {
 	struct world *world;
 	const struct snapshot *running;
+	struct row_table callers; /* by their key's id */
 	struct speeds speeds;
 	struct meters meters;
 	struct timeline endings;

@@ -30,8 +30,9 @@ bool speeds_add(struct speeds *speeds, const struct receipt *receipt)
 	if (!receipt_was_bought(receipt) || receipt->attempt_count)
 		return true;
 	return add(&speeds->all, receipt) &&
-	       add(row_of(&speeds->rows, receipt->provider, sizeof(speeds->all)), receipt) &&
-	       add(row_of(&speeds->rows, row_name(memory, receipt->provider, receipt->model), sizeof(speeds->all)),
+	       add(row_table_add(&speeds->rows, receipt->provider, sizeof(speeds->all)), receipt) &&
+	       add(row_table_add(
+			   &speeds->rows, row_name(memory, receipt->provider, receipt->model), sizeof(speeds->all)),
 		       receipt);
 }
 
@@ -40,9 +41,9 @@ const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct de
 	char memory[ROW_NAME_BYTES];
 	struct slice provider = slice_of_string(option->provider->name);
 	const struct speeds_sums *sums =
-		trie_get(&speeds->rows, row_name(memory, provider, slice_of_string(option->model->id)));
+		row_table_find(&speeds->rows, row_name(memory, provider, slice_of_string(option->model->id)));
 
-	return sums ? sums : trie_get(&speeds->rows, provider);
+	return sums ? sums : row_table_find(&speeds->rows, provider);
 }
 
 uint64_t speeds_answer_tokens(const struct speeds_sums *sums)

@@ -2,6 +2,7 @@
 #ifndef ROUTE_ADMIN_WHAT_IF_SPEEDS_H
 #define ROUTE_ADMIN_WHAT_IF_SPEEDS_H
 
+#include "route/admin/what_if/row_table.h"
 #include "route/routing/deployments/deployments.h"
 
 /* Sums over the responses that came at the first attempt. */
@@ -11,7 +12,7 @@ struct speeds_sums {
 };
 
 struct speeds {           /* zeroed: empty */
-	struct trie rows; /* by provider, with and without a model */
+	struct row_table rows; /* by provider, with and without a model */
 	struct speeds_sums all;
 };
 

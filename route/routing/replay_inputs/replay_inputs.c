@@ -4,6 +4,7 @@
 #include "core/pack.h"
 
 #include <assert.h>
+#include <sys/param.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -97,6 +98,22 @@ static unsigned read_input(struct unpacker *in, uint64_t numbers[static NUMBERS_
 	return head % KINDS_MAX;
 }
 
+/* Where the inputs of one kind lie. A replay writes no inputs, so `first` has one of these for each kind. */
+struct span {
+	uint16_t start, end;
+};
+
+static_assert(KINDS_MAX * sizeof(struct span) <= INPUTS_FIRST_BYTES, "each kind has a place");
+
+static struct span span_of(const struct replay_inputs *inputs, unsigned kind)
+{
+	struct span span = {0, inputs->size};
+
+	if (inputs->replayed)
+		memcpy(&span, inputs->first + kind * sizeof(span), sizeof(span));
+	return span;
+}
+
 bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
 {
 	uint64_t numbers[NUMBERS_MAX];
@@ -108,8 +125,15 @@ bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
 	if (!bytes.data || bytes.size > RECEIPT_FACTS_BYTES_MAX)
 		return false;
 	in = unpacker_over(bytes);
-	while (in.at < in.end && !in.bad)
-		kinds |= 1u << read_input(&in, numbers, 0);
+	while (in.at < in.end && !in.bad) {
+		const uint16_t start = (uint16_t)(in.at - bytes.data);
+		const unsigned kind = read_input(&in, numbers, 0);
+		const struct span span = {
+			kinds >> kind & 1 ? span_of(inputs, kind).start : start, (uint16_t)(in.at - bytes.data)};
+
+		memcpy(inputs->first + kind * sizeof(span), &span, sizeof(span));
+		kinds |= 1u << kind;
+	}
 	if (in.bad)
 		return false;
 	inputs->bytes = (char *)(uintptr_t)bytes.data; /* nothing is written in a replay */
@@ -121,10 +145,11 @@ bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
 
 bool inputs_next(const struct replay_inputs *inputs, enum input_kind kind, void *input, size_t size, size_t *at)
 {
-	struct unpacker in = {inputs->bytes + *at, inputs->bytes + inputs->size, false};
+	const struct span span = inputs_have(inputs, kind) ? span_of(inputs, kind) : (struct span){0};
+	struct unpacker in = {inputs->bytes + MAX(*at, (size_t)span.start), inputs->bytes + span.end, false};
 	uint64_t numbers[NUMBERS_MAX];
 
-	while (inputs_have(inputs, kind) && in.at < in.end) {
+	while (in.at < in.end) {
 		if (read_input(&in, numbers, size) != kind)
 			continue;
 		memcpy(input, numbers, size);
