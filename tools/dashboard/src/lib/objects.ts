@@ -228,7 +228,7 @@ export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
 
 /** Offers up to a hundred keys as a list, and more through a search. */
 export function useKeys() {
-  const { rows, more, error } = useList<Key>("/admin/keys");
+  const { rows, more, error } = useList<Key>("/admin/keys?limit=100");
   const picker = (keys: Key[]): KeyPicker => ({
     kind: error ? "text" : more ? "key" : "select",
     choices: keys.map((key): Choice => [key.id, key.name]),
