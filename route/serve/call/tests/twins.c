@@ -126,6 +126,18 @@ void http_pause_body(struct http_request *request)
 	client.paused = true;
 }
 
+bool http_answered(const struct http_request *request)
+{
+	(void)request;
+	return client.status != 0;
+}
+
+void http_refuse_body(struct http_request *request)
+{
+	(void)request;
+	fail_msg("no body waits for memory here");
+}
+
 void http_end_patience(struct http_request *request)
 {
 	request->patient = false;
