@@ -1,7 +1,7 @@
 /*
  * A week of 500 agents beside one application, in one workspace with the default quota of a volume of 50 GiB or 10 GiB.
  * Sizes are a hundredth of the real ones, and each stream of calls is thinned out, as is the quota. So the quota turns
- * over as often as the real one, but a key's share holds fewer rows.
+ * over as often as the real one, but a key's share holds fewer rows. The database's files are not simulated.
  */
 #include "store/disk.h"
 #include "store/disk_sim.h"
@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-enum { SEED = 7, SHRUNK = 100, THINNED = 25 };
+enum { SEED = 7, SHRUNK = 100, THINNED = 10 };
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, WORK_S = 8 * HOUR_S, WORK_DAYS = 5, TTL_S = 30 * DAY_S };
 enum { AGENT_COUNT = 500, CALLS_A_DAY = 200, AGENT_BYTES = 500000 / SHRUNK };
 enum {
