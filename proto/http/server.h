@@ -45,11 +45,12 @@ struct http_request {
 	bool proxied;
 	bool patient; /* set by the service: each byte that arrives adds to the body's time */
 	bool trusted; /* set by the service: the body gets all its room early, and so need not move */
-	bool may_wait; /* set by the service: it pauses a metered body that lacks room, which no share then refuses */
 	bool over_tls;
 	bool at_loopback;        /* its listener is bound to a loopback address */
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
 	void *user;              /* the service's own */
+	/* The service's too. If set, it pauses a metered body that lacks room, which no share then refuses. */
+	void *body_watch;
 	/*
 	 * Set in on_head; NULL: nothing is counted. A gathered body counts in it, and a response that waits to be sent
 	 * counts for the same owner. Beyond the owner's share the body gets 429, and a response that is not

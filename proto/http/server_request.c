@@ -73,7 +73,7 @@ static inline struct http_exchange *take(struct http_server *server, struct conn
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
 	x->request.proxied = x->request.patient = x->request.trusted = x->request.on_hold = false;
-	x->request.may_wait = false;
+	x->request.body_watch = NULL;
 	x->request.user = NULL;
 	x->request.holding = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
@@ -255,7 +255,7 @@ static bool body_reserve(struct http_exchange *x, size_t bytes)
 	assert(capacity >= bytes); /* the parser keeps the limit */
 	capacity += BUFFER_PADDING_BYTES;
 	body = large_take_held(large_blocks(x), &capacity, x->request.holding, HELD_ARRIVING);
-	if (!body && x->request.may_wait && x->request.metered)
+	if (!body && x->request.body_watch && x->request.metered)
 		body = take_beyond_share(x, bytes, &capacity);
 	if (!body)
 		return false;

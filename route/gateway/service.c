@@ -350,7 +350,7 @@ static void on_body(void *context, struct http_request *http, struct slice piece
 	struct request *request = http->user;
 
 	(void)context;
-	if (request->body_watch)
+	if (http->body_watch)
 		body_watch_take(request, piece);
 	else
 		request->events->body(request, piece);
@@ -363,7 +363,7 @@ static void on_request(void *context, struct http_request *http)
 	(void)context;
 	if (request->identifying.waits)
 		request->identifying.body_came_early = true;
-	else if (!request->body_watch || !body_watch_delays(request, handle_in_turn))
+	else if (!http->body_watch || !body_watch_delays(request, handle_in_turn))
 		handle_in_turn(request);
 }
 
@@ -408,7 +408,7 @@ static void on_done(void *context, struct http_request *http)
 		return;
 	if (request->postponed)
 		request_withdraw(request);
-	if (request->body_watch)
+	if (http->body_watch)
 		body_watch_end(request);
 	request_done(request);
 }

@@ -38,8 +38,10 @@ static void note_progress(struct body_watch *watch)
 
 void body_watch_end(struct request *request)
 {
-	timer_disarm(request_timers(request), &request->body_watch->tick);
-	request->body_watch = NULL;
+	struct body_watch *watch = request->http->body_watch;
+
+	timer_disarm(request_timers(request), &watch->tick);
+	request->http->body_watch = NULL;
 	request->held.is_waiting = false;
 }
 
@@ -75,7 +77,7 @@ static bool is_needed(const struct room_wait *room)
 {
 	const struct request *request = room->request;
 
-	return request->body_watch && !request->http->gone && !http_answered(request->http);
+	return request->http && request->http->body_watch && !request->http->gone && !http_answered(request->http);
 }
 
 static void read_on(struct room_wait *room, bool found)
@@ -114,7 +116,7 @@ static void reserve_or_wait(struct body_watch *watch)
 
 void body_watch_take(struct request *request, struct slice piece)
 {
-	struct body_watch *watch = request->body_watch;
+	struct body_watch *watch = request->http->body_watch;
 	const struct http_request *http = request->http;
 
 	watch->arrived_bytes = http->body.size;
@@ -131,7 +133,7 @@ void body_watch_take(struct request *request, struct slice piece)
 
 bool body_watch_delays(struct request *request, request_resume *when_whole)
 {
-	struct body_watch *watch = request->body_watch;
+	struct body_watch *watch = request->http->body_watch;
 
 	watch->when_whole = when_whole;
 	if (!watch->waits)
@@ -152,6 +154,5 @@ void body_watch_begin(struct request *request, size_t whole_bytes)
 		.progress_ns = request_now_ns(request)};
 	timer_init(&watch->tick, on_tick);
 	timer_arm(request_timers(request), &watch->tick, watch->begun_ns + TICK_NS);
-	request->body_watch = watch;
-	request->http->may_wait = true;
+	request->http->body_watch = watch;
 }

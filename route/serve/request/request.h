@@ -49,7 +49,6 @@ struct request {
 	struct holding held;                 /* held.h */
 	struct request_offload *offload;     /* NULL: no large work or memory so far */
 	struct request_postponed *postponed; /* NULL: it does not wait for its turn; see postpone.h */
-	struct body_watch *body_watch;       /* NULL: no large body is arriving; see room.h */
 	unsigned holds;
 	bool offloaded; /* another thread has it: see offload.h */
 	bool internal;  /* `http` is not the server's */

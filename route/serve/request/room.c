@@ -50,29 +50,42 @@ static uint64_t team_bytes(const struct request *request)
 	return bytes;
 }
 
-bool room_is_awaited(const struct request *request)
-{
-	uint64_t awaited_ns = atomic_load(&request->worker->services->awaited_ns);
-
-	return awaited_ns && request_now_ns(request) < awaited_ns + AWAITED_NS;
-}
-
-/* Of several waits it sees one, and at its next call perhaps another. */
-bool room_is_in_the_way(const struct request *request)
+/* What a waiting call's team would have, or UINT64_MAX. Of each shard's waits it sees one, and later another. */
+static uint64_t least_awaited_bytes(const struct request *request)
 {
 	const struct services *services = request->worker->services;
+	uint64_t bytes = UINT64_MAX;
 
-	return room_is_awaited(request) &&
-	       team_bytes(request) > MIN(atomic_load(&services->awaited_bytes),
-					     atomic_load(&services->held->max_bytes) / MODEST_TEAM_PARTS);
+	for (unsigned i = 0; i < services->shard_count; i++) {
+		const struct worker *worker = atomic_load(&services->workers[i]);
+		uint64_t awaited_ns = worker ? atomic_load(&worker->awaited_ns) : 0;
+
+		if (awaited_ns && request_now_ns(request) < awaited_ns + AWAITED_NS)
+			bytes = MIN(bytes, atomic_load(&worker->awaited_bytes));
+	}
+	return bytes;
+}
+
+bool room_is_awaited(const struct request *request)
+{
+	return least_awaited_bytes(request) != UINT64_MAX;
+}
+
+bool room_is_in_the_way(const struct request *request)
+{
+	const struct held_bytes *table = request->worker->services->held;
+	uint64_t awaited_bytes = least_awaited_bytes(request);
+
+	return awaited_bytes != UINT64_MAX &&
+	       team_bytes(request) > MIN(awaited_bytes, atomic_load(&table->max_bytes) / MODEST_TEAM_PARTS);
 }
 
 static void look_again(struct room_wait *wait)
 {
-	struct services *services = wait->request->worker->services;
+	struct worker *worker = wait->request->worker;
 
-	atomic_store(&services->awaited_bytes, team_bytes(wait->request) + wait->bytes);
-	atomic_store(&services->awaited_ns, request_now_ns(wait->request));
+	atomic_store(&worker->awaited_bytes, team_bytes(wait->request) + wait->bytes);
+	atomic_store(&worker->awaited_ns, request_now_ns(wait->request));
 	timer_arm(request_timers(wait->request), &wait->poll, request_now_ns(wait->request) + POLL_NS);
 }
 

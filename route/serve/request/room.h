@@ -35,7 +35,7 @@ bool room_is_in_the_way(const struct request *request);
 
 enum { ROOM_PROGRESS_BYTES = 64 * 1024 }; /* an upload makes progress each time that so many more have arrived */
 
-/* body_watch.c. The others are for a request with `body_watch`, which has to end before the server is done with it. */
+/* body_watch.c. The others are for a request whose `http` has a watch, which has to end before on_done returns. */
 void body_watch_begin(struct request *request, size_t whole_bytes);
 void body_watch_take(struct request *request, struct slice piece);           /* in place of events->body() */
 bool body_watch_delays(struct request *request, request_resume *when_whole); /* It is whole. True: that runs later. */

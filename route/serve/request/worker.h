@@ -69,7 +69,6 @@ struct services {
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_bool has_objects;               /* this node or another has stored a file or a batch at a provider */
-	_Atomic uint64_t awaited_ns, awaited_bytes; /* of the latest wait for memory that asked in vain: room.h */
 	atomic_uint shards_starting;
 	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
 	atomic_uint report_count;                              /* route/admin/api/report.h */
@@ -93,7 +92,7 @@ struct worker_metrics {
 	metric connections, upstream_connections; /* open ones, a second ago */
 };
 
-/* It belongs to its shard's thread; any thread may read `metrics`. What it points to is borrowed. */
+/* It belongs to its shard's thread; any thread may read what is atomic. What it points to is borrowed. */
 struct worker {
 	struct services *services;
 	struct shard *shard;
@@ -107,6 +106,7 @@ struct worker {
 	struct webhook_shard *webhooks;
 	struct freelist spare_requests;
 	struct worker_metrics metrics;
+	_Atomic uint64_t awaited_ns, awaited_bytes; /* of its latest wait for memory that asked in vain: room.h */
 	struct pace pace; /* of all that callers make the shard do */
 };
 
