@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 enum { RING_ENTRIES = 64, RING_BUFFERS = 2, RING_BUFFER_BYTES = 4096 };
+enum { TEAM_LANES = 2 };
 
 /* Only a group's first lane is used so often that it pays to keep large blocks. */
 static int open_thread(struct offload *offload, struct shard_options *options, char *why, size_t why_bytes)
@@ -114,6 +115,7 @@ static bool take_if_free(struct offload_lane *lane, struct fair_owner owner, uin
 		return false;
 	lane->workspace = owner.group;
 	lane->team = owner.team;
+	lane->key = owner.member;
 	lane->since_ns = now_ns;
 	return true;
 }
@@ -130,25 +132,37 @@ static struct offload_lane *younger(struct offload_lane *best, struct offload_la
 	return !best || lane->since_ns > best->since_ns ? lane : best;
 }
 
-/* The shards of a group choose without a lock. A choice that is out of date is only slower. */
+/*
+ * A team's second lane spares its other keys the wait for one key's long job. It is never the last free one. The shards
+ * of a group choose without a lock. A choice that is out of date is only slower.
+ */
 static struct offload_lane *choose_lane(struct offload_lane *lanes, struct fair_owner owner, uint64_t now_ns)
 {
-	struct offload_lane *own = NULL, *any = NULL;
-	unsigned own_count = 0;
+	struct offload_lane *of_team = NULL, *of_workspace = NULL, *any = NULL;
+	unsigned team_count = 0, workspace_count = 0, free_count = 0;
+	bool may_take;
 
 	for (struct offload_lane *lane = lanes; lane < lanes + OFFLOAD_LANES; lane++) {
+		const bool is_free = !lane->job_count;
+
 		any = younger(any, lane);
-		if (!lane->job_count || lane->workspace != owner.group)
+		free_count += is_free;
+		if (is_free || lane->workspace != owner.group)
 			continue;
-		if (lane->team == owner.team)
+		of_workspace = younger(of_workspace, lane);
+		workspace_count++;
+		if (lane->team != owner.team)
+			continue;
+		if (lane->key == owner.member)
 			return join(lane);
-		own = younger(own, lane);
-		own_count++;
+		of_team = younger(of_team, lane);
+		team_count++;
 	}
-	for (unsigned i = 0; i < OFFLOAD_LANES && own_count < OFFLOAD_LANES - 1; i++)
+	may_take = workspace_count < OFFLOAD_LANES - 1 && (!team_count || (team_count < TEAM_LANES && free_count > 1));
+	for (unsigned i = 0; i < OFFLOAD_LANES && may_take; i++)
 		if (take_if_free(&lanes[i], owner, now_ns))
 			return &lanes[i];
-	return join(own ? own : any);
+	return join(of_team ? of_team : of_workspace ? of_workspace : any);
 }
 
 /* ---- a caller's job ---- */

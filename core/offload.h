@@ -3,8 +3,8 @@
  * any other, and each starts with its first job. Each shard always uses the same group of them.
  *
  * A job cannot be interrupted, since much of it is a library's. So callers' jobs run in lanes, and the kernel shares
- * the processors between those. A team uses one lane at a time and a workspace never all, so no job, however long, is
- * in the way of another team's while a lane is free. Within a lane, callers take turns as pace.h says.
+ * the processors between those. A key takes one lane at a time, a team two and a workspace never all. So no job,
+ * however long, is in another key's way while lanes are left. Within a lane, callers take turns as pace.h says.
  *
  * Each group has one more thread for the jobs that are no caller's, which run in the order in which they were started.
  */
@@ -20,8 +20,8 @@ enum { OFFLOAD_LANES = 4 }; /* of a group */
 struct offload_lane {
 	struct shard *thread;
 	unsigned number;                  /* within its group */
-	_Atomic unsigned job_count;       /* 0: it is free, and the next three mean nothing */
-	_Atomic uint64_t workspace, team; /* who took it when it was last free */
+	_Atomic unsigned job_count;       /* 0: it is free, and the next four mean nothing */
+	_Atomic uint64_t workspace, team, key; /* who took it when it was last free */
 	_Atomic uint64_t since_ns;        /* when its present job began */
 	struct pace pace;
 };

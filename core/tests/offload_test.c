@@ -42,14 +42,19 @@ static int set_up(void **state)
 	return 0;
 }
 
-static unsigned lane_of(uint64_t workspace, uint64_t team)
+static unsigned lane_of_key(uint64_t workspace, uint64_t team, uint64_t key)
 {
 	struct offload_job *job = &world.jobs[world.job_count++];
 
 	*job = (struct offload_job){.run = do_nothing, .done = do_nothing};
 	world.shard.now_ns++;
-	offload_start_for(&world.offload, &world.pace, (struct fair_owner){workspace, world.job_count, team}, job);
+	offload_start_for(&world.offload, &world.pace, (struct fair_owner){workspace, key, team}, job);
 	return job->lane->number;
+}
+
+static unsigned lane_of(uint64_t workspace, uint64_t team)
+{
+	return lane_of_key(workspace, team, team);
 }
 
 static void run_lane(unsigned number)
@@ -58,7 +63,26 @@ static void run_lane(unsigned number)
 		mailbox_open_all(&world.threads[number].mailbox);
 }
 
-SPEC(a_team_keeps_to_one_lane_whatever_its_keys)
+SPEC(a_team_takes_a_second_lane_for_another_key_and_no_third)
+{
+	assert_int_equal(lane_of_key(1, 1, 1), 0);
+	assert_int_equal(lane_of_key(1, 1, 2), 1);
+	assert_int_equal(lane_of_key(1, 1, 3), 1);
+	assert_int_equal(lane_of_key(1, 1, 1), 0);
+	assert_int_equal(lane_of_key(1, 2, 4), 2);
+	assert_int_equal(lane_of_key(1, 2, 5), 2);
+	assert_int_equal(lane_of_key(2, 1, 6), 3);
+}
+
+SPEC(a_second_lane_is_never_the_last_free_one)
+{
+	for (unsigned workspace = 1; workspace < OFFLOAD_LANES; workspace++)
+		lane_of(workspace, 1);
+	assert_int_equal(lane_of_key(1, 1, 2), 0);
+	assert_int_equal(lane_of(OFFLOAD_LANES, 1), OFFLOAD_LANES - 1);
+}
+
+SPEC(a_key_keeps_to_one_lane)
 {
 	assert_int_equal(lane_of(1, 1), 0);
 	assert_int_equal(lane_of(1, 1), 0);
@@ -87,7 +111,9 @@ SPEC(without_a_free_lane_a_job_joins_the_one_that_began_last)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_team_keeps_to_one_lane_whatever_its_keys),
+		TEST(a_team_takes_a_second_lane_for_another_key_and_no_third),
+		TEST(a_second_lane_is_never_the_last_free_one),
+		TEST(a_key_keeps_to_one_lane),
 		TEST(a_workspace_leaves_a_lane_to_the_others),
 		TEST(without_a_free_lane_a_job_joins_the_one_that_began_last),
 	};
