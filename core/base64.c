@@ -2,11 +2,20 @@
 
 #define FIRST_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 
+/* Writes the first `count` digits of 24 bits. */
+static inline char *put_digits(char *out, unsigned bits, size_t count, const char *digits)
+{
+#pragma GCC unroll 4
+	for (size_t i = 0; i < count; i++)
+		*out++ = digits[bits >> (18 - 6 * i) & 63];
+	return out;
+}
+
 /* Appends `size` characters: digits while there are bits, and then padding. */
 static void encode(struct text *code, struct slice bytes, const char *digits, size_t size)
 {
 	const uint8_t *in = (const uint8_t *)bytes.data;
-	unsigned pending = 0, pending_bits = 0;
+	size_t left = bytes.size;
 	char *out;
 
 	code->full |= code->capacity - code->size < size;
@@ -14,13 +23,10 @@ static void encode(struct text *code, struct slice bytes, const char *digits, si
 		return;
 	out = code->data + code->size;
 	code->size += size;
-	for (size_t i = 0; i < bytes.size; i++) {
-		pending = (pending & 63) << 8 | in[i];
-		for (pending_bits += 8; pending_bits >= 6; pending_bits -= 6)
-			*out++ = digits[pending >> (pending_bits - 6) & 63];
-	}
-	if (pending_bits)
-		*out++ = digits[pending << (6 - pending_bits) & 63];
+	for (; left >= 3; left -= 3, in += 3)
+		out = put_digits(out, (unsigned)(in[0] << 16 | in[1] << 8 | in[2]), 4, digits);
+	if (left)
+		out = put_digits(out, (unsigned)(in[0] << 16 | (left > 1 ? in[1] << 8 : 0)), left + 1, digits);
 	memset(out, '=', (size_t)(code->data + code->size - out));
 }
 

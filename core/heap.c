@@ -90,6 +90,19 @@ void *heap_table(size_t bytes)
 	return memset(table, 0, before);
 }
 
+void heap_move(char *to, char *from, size_t bytes)
+{
+	enum { STEP_BYTES = 2 << 20 }; /* a huge page */
+
+	for (size_t size; bytes; to += size, from += size, bytes -= size) {
+		size = STEP_BYTES - (uintptr_t)from % STEP_BYTES;
+		size = size < bytes ? size : bytes;
+		memcpy(to, from, size);
+		if (size == STEP_BYTES)
+			drop_pages(from, size);
+	}
+}
+
 void heap_settle(void)
 {
 	malloc_trim(0);

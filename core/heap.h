@@ -25,6 +25,9 @@ bool heap_mappings_are_limited(void);
  */
 void *heap_table(size_t bytes);
 
+/* Copies the bytes. Of several MiB, it gives the pages of `from` back as it goes, so that they are not held twice. */
+void heap_move(char *to, char *from, size_t bytes);
+
 /* Gives back what a single task, such as start-up, took and freed. */
 void heap_settle(void);
 

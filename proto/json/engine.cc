@@ -32,6 +32,17 @@ static double magnitude(std::string_view number)
 	return shift + json_engine_double(slice_of(exponent.data(), exponent.size()));
 }
 
+/* Returns the number's end. */
+static inline const char *read_double(const char *begin, const char *end, double &value)
+{
+	std::from_chars_result read = std::from_chars(begin, end, value);
+
+	if (read.ec == std::errc::result_out_of_range)
+		value = std::copysign(
+			magnitude({begin, size_t(read.ptr - begin)}) > 0 ? DBL_MAX : 0.0, *begin == '-' ? -1.0 : 1.0);
+	return read.ptr;
+}
+
 extern "C" {
 
 struct json_engine *json_engine_open(size_t capacity_bytes)
@@ -68,11 +79,20 @@ int json_engine_index(struct json_engine *e, struct slice document, uint32_t **t
 double json_engine_double(struct slice number)
 {
 	double value = 0;
-	std::from_chars_result read = std::from_chars(number.data, number.data + number.size, value);
 
-	if (read.ec == std::errc::result_out_of_range)
-		return std::copysign(magnitude({number.data, number.size}) > 0 ? DBL_MAX : 0.0,
-			number.data[0] == '-' ? -1.0 : 1.0);
+	read_double(number.data, number.data + number.size, value);
 	return value;
+}
+
+/* White space and the comma are the only bytes of a list that come before the minus. */
+size_t json_engine_doubles(struct slice *list, double *values, size_t most)
+{
+	const char *at = list->data, *end = at + list->size;
+	size_t count = 0;
+
+	while (at < end && count < most)
+		at = *at < '-' ? at + 1 : read_double(at, end, values[count++]);
+	*list = slice_of(at, size_t(end - at));
+	return count;
 }
 }

@@ -24,5 +24,6 @@ int json_engine_index(struct json_engine *engine, struct slice document, uint32_
 
 /* Of a well-formed JSON number of any size. What is too small for a double is 0, and too large, DBL_MAX. */
 double json_engine_double(struct slice number);
+size_t json_engine_doubles(struct slice *list, double *values, size_t most); /* as json_cut_numbers() */
 
 #endif

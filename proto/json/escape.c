@@ -1,9 +1,10 @@
 /* Escapes in strings (RFC 8259 section 7): whether they are right, and what they stand for. */
-#include "proto/json/view.h"
+#include "proto/json/escape.h"
 
 #include "core/hex.h"
 #include "core/simd.h"
 #include "core/utf8.h"
+#include "proto/json/view.h"
 
 /* What the byte behind a backslash stands for; 0: none. `u` has its own way. */
 static const char simple[256] = {
@@ -187,4 +188,27 @@ SIMD static size_t unescape_blocks(struct slice string, char *text)
 size_t json_unescape(struct slice string, char *text)
 {
 	return SIMD_OR(unescape_blocks(string, text), json_unescape_plain(string, text));
+}
+
+static inline uint8_t growth_of(uint8_t c)
+{
+	return (uint8_t)((c == '"') + (c == '\\') + (c < ' ') + (c < ' ' && c != '\n' ? UNIT_BYTES - 2 : 0));
+}
+
+/* A block's sum fits a byte, so that the compiler makes vector code of it. */
+size_t json_escape_growth(struct slice text)
+{
+	enum { BLOCK_BYTES = 48 };
+	size_t growth = 0, at = 0;
+
+	for (; text.size - at >= BLOCK_BYTES; at += BLOCK_BYTES) {
+		uint8_t sum = 0;
+
+		for (size_t i = 0; i < BLOCK_BYTES; i++)
+			sum += growth_of((uint8_t)text.data[at + i]);
+		growth += sum;
+	}
+	for (; at < text.size; at++)
+		growth += growth_of((uint8_t)text.data[at]);
+	return growth;
 }

@@ -229,7 +229,8 @@ static int parse(struct json_parser *p, struct slice document, uint32_t values_m
 	rc = reserve(p, document.size);
 	if (rc < 0)
 		return rc;
-	rc = json_engine_index(p->engine, document, &p->tokens, &p->token_count);
+	if (!p->folds || !json_index_folded(p))
+		rc = json_engine_index(p->engine, document, &p->tokens, &p->token_count);
 	if (rc == 0)
 		rc = build_bounded(p, values_max);
 	if (rc < 0)

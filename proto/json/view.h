@@ -42,6 +42,7 @@ struct json_parser {
 	size_t node_capacity, text_capacity, text_bytes_capacity;
 	size_t capacity_bytes;
 	bool has_escaped_keys;
+	bool folds; /* during json_parse_vectors() */
 	bool repeats_known;
 	int repeat_count;
 	bool *repeated; /* by value, where repeat_count is above 0 */
@@ -58,6 +59,9 @@ struct json_parser {
  * bounds; -ENOMEM.
  */
 int json_build(struct json_parser *p);
+
+/* Finds the tokens without those of folded lists. False: nothing is folded, and the document needs its whole index. */
+bool json_index_folded(struct json_parser *p);
 
 /* json_check_escapes() and json_unescape() without vector code. */
 bool json_check_escapes_plain(const char *from, const char *end);

@@ -2,9 +2,11 @@
 #include "proto/llm/chat/embeddings.h"
 
 #include "core/base64.h"
+#include "proto/json/vectors.h"
 
 #include <endian.h>
 #include <float.h>
+#include <math.h>
 
 #define INVALID SLICE("invalid_value")
 
@@ -201,51 +203,42 @@ int embeddings_read_request(
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
-/* Floats of 32 bits, lowest byte first. False: something in it is no number that a float can hold. */
-static bool write_base64(const struct json_parser *p, json_ref numbers, struct text *t)
+/* Floats of 32 bits, lowest byte first. False: a float cannot hold one of the numbers. */
+static bool write_base64(struct slice numbers, struct text *t)
 {
 	enum { GROUP_FLOATS = 48 }; /* a multiple of three, so that only the last group is padded */
 	uint32_t group[GROUP_FLOATS];
-	unsigned count = 0;
-	double number;
+	double values[GROUP_FLOATS];
+	size_t count;
 
 	text_char(t, '"');
-	for (json_ref v = json_first(p, numbers), next; v != JSON_NONE; v = next) {
-		if (!json_number(p, v, &number) || number > (double)FLT_MAX || number < -(double)FLT_MAX)
-			return false;
-		memcpy(&group[count], &(float){(float)number}, sizeof(float));
-		group[count] = htole32(group[count]);
-		next = json_next(p, v);
-		if (++count == GROUP_FLOATS || next == JSON_NONE) {
-			base64_encode(t, slice_of(group, count * sizeof(group[0])));
-			count = 0;
+	do {
+		count = json_cut_numbers(&numbers, values, GROUP_FLOATS);
+		for (size_t i = 0; i < count; i++) {
+			if (fabs(values[i]) > (double)FLT_MAX)
+				return false;
+			memcpy(&group[i], &(float){(float)values[i]}, sizeof(float));
+			group[i] = htole32(group[i]);
 		}
-	}
+		base64_encode(t, slice_of(group, count * sizeof(group[0])));
+	} while (count == GROUP_FLOATS);
 	text_char(t, '"');
 	return true;
 }
 
-static bool write_numbers(const struct json_parser *p, json_ref numbers, struct text *t)
+static int write_vector(const struct json_parser *p, json_ref list, uint32_t index, bool base64, struct text *t)
 {
-	double number;
+	const struct slice numbers = json_numbers(p, list);
 
-	for (json_ref v = json_first(p, numbers); v != JSON_NONE; v = json_next(p, v))
-		if (!json_number(p, v, &number))
-			return false;
-	text_add(t, json_raw(p, numbers));
-	return true;
-}
-
-static int write_vector(const struct json_parser *p, json_ref numbers, uint32_t index, bool base64, struct text *t)
-{
-	bool good;
-
-	if (numbers == JSON_NONE || json_type(p, numbers) != JSON_ARRAY)
+	if (!numbers.data)
 		return -EPROTO;
 	text_append(t, index ? ",{" : "{", "\"object\":\"embedding\",\"index\":", index, ",\"embedding\":");
-	good = base64 ? write_base64(p, numbers, t) : write_numbers(p, numbers, t);
+	if (!base64)
+		text_add(t, json_raw(p, list));
+	else if (!write_base64(numbers, t))
+		return -EPROTO;
 	text_char(t, '}');
-	return good ? 0 : -EPROTO;
+	return 0;
 }
 
 static json_ref follow(const struct json_parser *p, json_ref value, const char *const *path)

@@ -1,4 +1,5 @@
 /* Writes a chat's messages as a request in OpenAI's dialect (chat completions) has them. */
+#include "proto/json/escape.h"
 #include "proto/llm/openai/chat.h"
 #include "proto/llm/openai/custom.h"
 
@@ -8,15 +9,6 @@ static void separate(struct text *t, bool *first)
 	if (!*first)
 		text_char(t, ',');
 	*first = false;
-}
-
-static bool needs_escapes(struct slice bytes)
-{
-	bool found = false;
-
-	for (size_t i = 0; i < bytes.size; i++)
-		found |= (unsigned char)bytes.data[i] < ' ' || bytes.data[i] == '"' || bytes.data[i] == '\\';
-	return found;
 }
 
 void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
@@ -29,7 +21,7 @@ void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
 				     ? part->media_type.data[i]
 				     : '?');
 	text_literal(t, ";base64,");
-	if (needs_escapes(part->data))
+	if (json_escape_growth(part->data))
 		text_literal(t, "?");
 	else
 		text_add(t, chat_source_to_write(part));

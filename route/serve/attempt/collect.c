@@ -1,6 +1,8 @@
 /* A provider's whole body: collected, judged, and then edited in place or translated into the client's answer. */
 #include "route/serve/attempt/internal.h"
 
+#include "core/heap.h"
+#include "proto/json/vectors.h"
 #include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/gemini/client.h"
@@ -35,9 +37,11 @@ static size_t capacity_for(const struct http_head *head, size_t wanted_bytes)
 
 static bool move_to_arena(struct attempt *attempt, size_t capacity)
 {
-	char *memory = arena_alloc(&attempt->request->arena, capacity + BUFFER_PADDING_BYTES);
+	char *memory = vectors_take_spare(attempt, &capacity);
 	size_t size = attempt->collected.body.size;
 
+	if (!memory)
+		memory = arena_alloc(&attempt->request->arena, capacity + BUFFER_PADDING_BYTES);
 	if (!memory)
 		return false;
 	memset(memory + capacity, 0, BUFFER_PADDING_BYTES);
@@ -147,7 +151,7 @@ static int join_parts(struct attempt *attempt)
 	if (!whole)
 		return -ENOMEM;
 	for (const struct collected *part = collected; part; part = part->before)
-		memcpy(whole + part->before_bytes, part->body.data, part->body.size);
+		heap_move(whole + part->before_bytes, (char *)(uintptr_t)part->body.data, part->body.size);
 	memset(whole + size, 0, BUFFER_PADDING_BYTES);
 	*collected = (struct collected){.body = slice_of(whole, size), .capacity = size};
 	return 0;
@@ -279,7 +283,8 @@ int collect_parse(struct attempt *attempt, struct slice document)
 
 	if (values_max < settings->http.max_json_values)
 		values_max = settings->http.max_json_values;
-	return json_parse_bounded(attempt->payload->json, document, values_max, &error);
+	return (vectors ? json_parse_vectors : json_parse_bounded)(
+		attempt->payload->json, document, values_max, &error);
 }
 
 static int parse_body(struct attempt *attempt)
@@ -367,6 +372,14 @@ static int set_answer(struct attempt *attempt, struct slice body)
 	return 0;
 }
 
+static int write_vectors(struct attempt *attempt, const struct chat_frame *frame)
+{
+	struct slice body;
+	int err = vectors_write_answer(attempt, frame, &body);
+
+	return err ? err : set_answer(attempt, body);
+}
+
 static int write_translated(struct attempt *attempt, const struct chat_answer *chat, struct slice summary)
 {
 	size_t size = attempt->collected.body.size;
@@ -380,16 +393,15 @@ static int write_translated(struct attempt *attempt, const struct chat_answer *c
 		return -ENOMEM;
 	attempt_count_usage(attempt);
 	attempt_frame(attempt, summary, &frame);
+	if (attempt->vectors)
+		return write_vectors(attempt, &frame);
 	capacity += frame.echo.size;
 	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
 		struct text body = arena_text(&attempt->request->arena, capacity);
 
 		if (body.full)
 			break;
-		if (attempt->vectors)
-			err = vectors_write_answer(attempt, &frame, &body);
-		else
-			err = attempt->request->dialect->chat->write_answer(chat, &frame, &body);
+		err = attempt->request->dialect->chat->write_answer(chat, &frame, &body);
 		if (err)
 			return err;
 		if (!body.full)

@@ -19,7 +19,8 @@ struct vectors {
 	/* The results of the earlier batches. */
 	uint32_t count;
 	uint32_t answered; /* texts whose response was read: `count`, and the last batch's */
-	struct text text;  /* as the client's answer lists them */
+	struct text text;  /* the client's answer so far */
+	struct text spare; /* the memory of the last batch's response, for the next one */
 	uint64_t prompt_tokens;
 	bool usage_missing;
 };
@@ -108,28 +109,72 @@ static struct usage usage_of_batch(const struct attempt *attempt)
 	return usage;
 }
 
-static int write_batch(struct attempt *attempt, struct text *text)
+/* Once some vectors are written, their size tells how much all of them need, so that the text moves only once. */
+static bool reserve(struct arena *arena, struct vectors *vectors, size_t more_bytes)
 {
-	const struct vectors *vectors = attempt->vectors;
+	const struct text old = vectors->text;
+	const size_t all_bytes = vectors->count ? old.size / vectors->count * vectors->batch.input_count : 0;
+	struct text larger;
 
-	return embeddings_write_vectors(attempt->payload->json,
-		vectors->dialect ? vectors->dialect : &embeddings_numbers, &vectors->batch, text);
+	if (more_bytes <= old.capacity - old.size)
+		return true;
+	larger = arena_text(arena, all_bytes + all_bytes / 32 + old.size + more_bytes);
+	if (larger.full)
+		return false;
+	text_add(&larger, text_slice(&old));
+	vectors->text = larger;
+	return true;
+}
+
+/* With a frame, the batch is the last. Only base64 of very short numbers is longer than the provider's text. */
+static int write_batch(struct attempt *attempt, const struct chat_frame *frame)
+{
+	enum { ENTRY_BYTES = 64, FRAME_BYTES = 256 };
+	struct vectors *vectors = attempt->vectors;
+	struct text *text = &vectors->text;
+	size_t room = attempt->collected.body.size + (size_t)ENTRY_BYTES * vectors->batch.count + FRAME_BYTES +
+		      (frame ? frame->model_json.size + frame->members.size : 0);
+
+	for (const size_t before = text->size; reserve(&attempt->request->arena, vectors, room); room *= 3) {
+		int err;
+
+		if (!before)
+			embeddings_open_answer(text);
+		err = embeddings_write_vectors(attempt->payload->json,
+			vectors->dialect ? vectors->dialect : &embeddings_numbers, &vectors->batch, text);
+		if (frame)
+			embeddings_close_answer(frame, text);
+		if (!err && !text->full)
+			return 0;
+		text->size = before;
+		text->full = false;
+		if (err)
+			return err;
+	}
+	return -ENOMEM;
 }
 
 static int keep_batch(struct attempt *attempt)
 {
-	enum { ENTRY_BYTES = 64 }; /* around a vector, whose own text does not grow */
 	struct vectors *vectors = attempt->vectors;
-	size_t most_bytes = attempt->collected.body.size + (size_t)ENTRY_BYTES * vectors->batch.count;
-	int err;
+	int err = write_batch(attempt, NULL);
 
-	if (!arena_text_reserve(&attempt->request->arena, &vectors->text, most_bytes))
-		return -ENOMEM;
-	err = write_batch(attempt, &vectors->text);
 	if (err)
 		return err;
 	vectors->count += vectors->batch.count;
-	return vectors->text.full ? -ENOMEM : 1;
+	vectors->spare = text_over((char *)(uintptr_t)attempt->collected.body.data, attempt->collected.capacity);
+	return 1;
+}
+
+char *vectors_take_spare(struct attempt *attempt, size_t *capacity)
+{
+	struct text *spare = attempt->vectors ? &attempt->vectors->spare : NULL;
+
+	if (!spare || !spare->capacity || spare->capacity < *capacity)
+		return NULL;
+	*capacity = spare->capacity;
+	spare->capacity = 0;
+	return spare->data;
 }
 
 int vectors_read_batch(struct attempt *attempt, struct usage *usage)
@@ -184,13 +229,10 @@ size_t vectors_kept_bytes(const struct attempt *attempt)
 	return attempt->vectors ? attempt->vectors->text.size : 0;
 }
 
-int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body)
+int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct slice *body)
 {
-	int err;
+	int err = write_batch(attempt, frame);
 
-	embeddings_open_answer(body);
-	text_add(body, text_slice(&attempt->vectors->text));
-	err = write_batch(attempt, body);
-	embeddings_close_answer(frame, body);
+	*body = text_slice(&attempt->vectors->text);
 	return err;
 }

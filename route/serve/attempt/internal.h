@@ -135,7 +135,8 @@ bool vectors_need_encoding(struct attempt *attempt);
 void vectors_estimate_usage(struct attempt *attempt); /* adds the batches whose usage is not known */
 uint32_t vectors_kept_count(const struct attempt *attempt);
 size_t vectors_kept_bytes(const struct attempt *attempt);
-int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
+int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct slice *body);
+char *vectors_take_spare(struct attempt *attempt, size_t *capacity); /* of at least so many bytes; NULL: none */
 
 /* send.c */
 int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */

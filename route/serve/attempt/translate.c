@@ -1,6 +1,7 @@
 /* A stream's events, taken apart by the provider's dialect and, where it is another, put together by the client's. */
 #include "route/serve/attempt/internal.h"
 
+#include "proto/json/escape.h"
 #include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/fit/stops.h"
@@ -30,17 +31,7 @@ static void begin(struct translation *translation, struct attempt *attempt, stru
 /* An upper bound on the size of the text as a JSON string. */
 static size_t escaped_bytes(struct slice text)
 {
-	size_t bytes = text.size;
-
-	for (size_t i = 0; i < text.size; i++) {
-		unsigned char c = (unsigned char)text.data[i];
-
-		if (c == '"' || c == '\\' || c == '\n')
-			bytes++;
-		else if (c < ' ')
-			bytes += ESCAPE_BYTES - 1;
-	}
-	return bytes;
+	return text.size + json_escape_growth(text);
 }
 
 /* Grows the output, and keeps the memory for the next large event. If out of memory, the text ends up `full`. */

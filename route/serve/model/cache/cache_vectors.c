@@ -4,6 +4,8 @@
  */
 #include "route/serve/model/cache/cache.h"
 
+#include "proto/json/vectors.h"
+
 enum { TEXTS_MAX = 2048, ITEM_BYTES = 64, FRAME_BYTES = 2048 };
 
 struct cached_text {
@@ -160,7 +162,7 @@ static bool read_bought(struct model_call *call)
 	struct slice answer = call->cache->entry.answer;
 	unsigned count = 0;
 
-	if (!answer.data || json_try_parse(json, answer) < 0)
+	if (!answer.data || json_parse_vectors(json, answer, UINT32_MAX, &(struct json_error){0}) < 0)
 		return false;
 	for (json_ref v = chat_first(json, json_member(json, 0, SLICE("data"))); v != JSON_NONE;
 		v = json_next(json, v)) {
