@@ -1,7 +1,7 @@
 /* The words around a value, which raise or lower its score. A listed word that ends in `*` matches as a prefix. */
 #include "proto/pii/internal.h"
 
-enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24 };
+enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24, CUE_BYTES_MIN = 2 };
 
 static const char *const phone_words[] = {"phone*", "tel", "telef*", "teleph*", "tél*", "teléf*", "tlf", "ph", "mob",
 	"mobil*", "móvil", "cell", "cellphone", "cellulare", "celular", "handy*", "portable", "call*", "dial*", "ring",
@@ -22,6 +22,8 @@ static const char *const fillers[] = {"number", "no", "nr", "id", "code", "is", 
 
 static bool is_listed(const char *const *list, const unsigned char *word, size_t size)
 {
+	if (size < CUE_BYTES_MIN)
+		return false;
 	for (int first = to_lower(word[0]); list && *list; list++) {
 		const unsigned char *cue = (const unsigned char *)*list;
 		size_t same = 1;

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	SHORT_TEXT_BYTES = 24, /* Below this, running the deciders costs less than starting Hyperscan. */
@@ -34,6 +35,10 @@ const char *const pii_kind_names[] = {
 /* These are off by default, and their patterns take half of the time. */
 enum { RARE_KINDS = 1 << PII_KIND_IBAN | 1 << PII_KIND_IP | 1 << PII_KIND_MAC, RARE_KIND_COUNT = 3 };
 
+/* That proposal ends so many bytes after the start of a number's first digit, before which "(+" may stand. */
+enum { NUMBER_PROPOSAL = 0, NUMBER_PROPOSAL_BYTES = 7, NUMBER_LEAD_BYTES = 2 };
+enum { NUMBER_KINDS = 1 << PII_KIND_CARD | 1 << PII_KIND_SSN | 1 << PII_KIND_PHONE };
+
 static const struct patterns *usual_proposals, *all_proposals;
 
 /* Matches everything that names.c may read between a name and its value. */
@@ -45,12 +50,12 @@ static void compile_proposals(void)
 	char prefixes[1024] = "";
 	struct text text = text_over(prefixes, sizeof(prefixes) - 1);
 	const char *const expressions[] = {
+		[NUMBER_PROPOSAL] = "(^|[^[:alnum:]])\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
 		prefixes,
 		"@",
 		"PRIVATE KEY[A-Z0-9 ]{0,29}-----",
 		"<tollgate1\\.",
 		"\\d(>|&gt;)",
-		"\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
 		("(?i)(key|key.?base|token|secret|bearer|auth|credentials?)" ASSIGNED
 		 "([^\\s\"'`]{16}|[\"'`][[:alnum:]][^\\s\"'`]{0,14} )"),
 		("(?i)(pass(word|wd|.?phrase)?|pwd)" ASSIGNED "\\S.{5}"),
@@ -83,7 +88,7 @@ bool pii_prepare(void)
 struct search {
 	struct pii_scanner *scanner;
 	struct pii_text text; /* without escapes */
-	struct probe probe;
+	struct probe probe, *of_numbers;
 	size_t next;        /* every offset before this one is decided */
 	enum pii_tail tail; /* the tail of a key that may continue at `next` */
 	uint8_t set;        /* index of the custom pattern set being matched */
@@ -106,6 +111,21 @@ static bool may_begin_placeholder(int c)
 	return c == '<' || c == '&';
 }
 
+static bool only_restores(const struct pii_rules *rules)
+{
+	return rules->kinds == 1 << PII_KIND_PLACEHOLDER;
+}
+
+/* Most words of prose are such, and begin no value of any form. */
+static bool is_plain_word(const struct probe *probe, size_t at)
+{
+	const size_t last = MIN(at + NAMED_KEY_BYTES_MIN, probe->size) - 1;
+
+	while (at < last && is_letter(probe->bytes[at]))
+		at++;
+	return probe->bytes[at] == ' ';
+}
+
 static bool decide_by_form(struct probe *probe, size_t at)
 {
 	static const struct {
@@ -117,13 +137,15 @@ static bool decide_by_form(struct probe *probe, size_t at)
 		{1 << PII_KIND_IBAN, pii_decide_iban},
 		{1 << PII_KIND_MAC, pii_decide_mac},
 		{1 << PII_KIND_IP, pii_decide_ip},
-		{1 << PII_KIND_CARD | 1 << PII_KIND_SSN | 1 << PII_KIND_PHONE, pii_decide_number},
+		{NUMBER_KINDS, pii_decide_number},
 	};
 	int c = probe->bytes[at];
 
 	if (may_begin_placeholder(c))
 		return is_wanted(probe, PII_KIND_PLACEHOLDER) && pii_decide_placeholder(probe, at);
 	if (is_alnum(peek_back(probe, at, 1)) || !(is_alnum(c) || is_any(c, "_+-/(") || (c >= 0xc3 && c <= 0xc5)))
+		return false;
+	if (is_plain_word(probe, at))
 		return false;
 	for (size_t i = 0; i < COUNT_OF(deciders); i++)
 		if ((probe->rules->kinds & deciders[i].kinds) && deciders[i].decide(probe, at))
@@ -200,29 +222,52 @@ static void continue_key(struct search *search)
 	follow_private_key(search, at);
 }
 
+/* Outside a private key, passes the offsets at which nothing can begin: no value, and no line of dashes. */
+static size_t skip_barren(const struct probe *probe, size_t at, size_t end)
+{
+	const unsigned char *bytes = probe->bytes;
+
+	if (only_restores(probe->rules)) {
+		while (at < end && !may_begin_placeholder(bytes[at]))
+			at++;
+	} else if (at) {
+		while (at < end && is_alnum(bytes[at - 1]) && !may_begin_placeholder(bytes[at]) && bytes[at] != '-')
+			at++;
+	}
+	return at;
+}
+
+static void decide_next(struct search *search)
+{
+	struct probe *probe = &search->probe;
+	const size_t at = search->next;
+	const bool is_in_key = probe->private_key.words_left;
+	const bool found = (is_in_key && pii_decide_private_key_line(probe, at)) || pii_decide(probe, at);
+
+	if (needs_more(search))
+		return;
+	if (found)
+		take_match(search, probe->match, pii_tail_of_match(probe));
+	else
+		search->next++;
+	if (is_in_key || found || probe->bytes[at] == '-')
+		follow_private_key(search, at);
+}
+
 /* In an open text, stops at the first offset whose decision needs more bytes. */
 static void decide_up_to(struct search *search, size_t end)
 {
 	struct probe *probe = &search->probe;
-	const bool restores = probe->rules->kinds == 1 << PII_KIND_PLACEHOLDER;
 
 	search->scanner->decided_bytes += end > search->next ? end - search->next : 0;
-	if (pii_scanner_is_exhausted(search->scanner))
+	if (pii_scanner_is_exhausted(search->scanner) || needs_more(search))
 		return;
 	while (search->next < end) {
-		const size_t at = search->next;
-		const bool is_in_key = probe->private_key.words_left;
-		const bool found = (is_in_key && pii_decide_private_key_line(probe, at)) ||
-				   ((!restores || may_begin_placeholder(probe->bytes[at])) && pii_decide(probe, at));
-
+		if (!probe->private_key.words_left && (search->next = skip_barren(probe, search->next, end)) == end)
+			return;
+		decide_next(search);
 		if (needs_more(search))
 			return;
-		if (found)
-			take_match(search, probe->match, pii_tail_of_match(probe));
-		else
-			search->next++;
-		if (is_in_key || found || probe->bytes[at] == '-')
-			follow_private_key(search, at);
 	}
 }
 
@@ -236,12 +281,35 @@ static void decide_rest_of_private_key(struct search *search)
 		decide_up_to(search, probe->size - search->next > STEP_BYTES ? search->next + STEP_BYTES : probe->size);
 }
 
+/*
+ * Most numbers are no values, which their own deciders can tell. They use a probe of their own, since a later proposal
+ * may take the search to an earlier offset.
+ */
+static bool is_number_worth_deciding(struct search *search, size_t first_digit)
+{
+	struct probe *probe = search->of_numbers;
+	size_t at = first_digit;
+
+	if (first_digit < search->next)
+		return false;
+	search->scanner->decided_bytes += NUMBER_PROPOSAL_BYTES;
+	while (first_digit - at < NUMBER_LEAD_BYTES && at > search->next && is_any(probe->bytes[at - 1], "(+"))
+		at--;
+	for (; at <= first_digit; at++)
+		if (((probe->rules->kinds & NUMBER_KINDS) && pii_decide_number(probe, at)) ||
+			(is_wanted(probe, PII_KIND_IP) && pii_decide_ip(probe, at)))
+			return true;
+	return false;
+}
+
 static int on_proposal(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
 {
 	struct search *search = context;
 	size_t at = end > LEAD_BYTES ? end - LEAD_BYTES : 0;
 
-	(void)index, (void)begin, (void)flags;
+	(void)begin, (void)flags;
+	if (index == NUMBER_PROPOSAL && !is_number_worth_deciding(search, end - NUMBER_PROPOSAL_BYTES))
+		return pii_scanner_is_exhausted(search->scanner);
 	while (at > search->next && end - at < LEAD_BYTES + WORD_BYTES_MAX && search->probe.bytes[at - 1] > ' ')
 		at--;
 	if (at > search->next)
@@ -257,15 +325,19 @@ static void find_built_in(struct search *search)
 	const struct pii_rules *rules = search->probe.rules;
 	const struct patterns *proposals = rules->kinds & RARE_KINDS ? all_proposals : usual_proposals;
 	struct slice bytes = search->text.bytes;
+	struct probe of_numbers;
 
 	if (search->text.open || rules->is_known || bytes.size - search->next < SHORT_TEXT_BYTES) {
 		decide_up_to(search, bytes.size);
 		return;
 	}
 	assert(proposals);
+	of_numbers = search->probe;
+	search->of_numbers = &of_numbers;
 	decide_rest_of_private_key(search);
 	if (patterns_scan(proposals, &search->scanner->scratch, bytes, on_proposal, search) < 0)
 		search->err = -ENOMEM;
+	search->of_numbers = NULL;
 	search->next = bytes.size;
 }
 
@@ -429,7 +501,7 @@ static bool has_escapes(struct slice text)
 	return text.size && memchr(text.data, '\\', text.size);
 }
 
-/* text->from must not be inside an escape. Returns false if out of memory. */
+/* The context has no escapes left. Returns false if out of memory. */
 static bool unescape(struct pii_scanner *scanner, struct pii_text *text)
 {
 	struct slice rest = slice_after(text->bytes, text->from);
@@ -443,27 +515,44 @@ static bool unescape(struct pii_scanner *scanner, struct pii_text *text)
 		return false;
 	if (text->open)
 		rest.size = pii_whole_escapes(rest);
-	text->from = pii_unescape(slice_of(text->bytes.data, text->from), scanner->plain);
+	memcpy(scanner->plain, text->bytes.data, text->from);
 	text->bytes = slice_of(scanner->plain, text->from + pii_unescape(rest, scanner->plain + text->from));
 	return true;
 }
 
-static void point_into_escaped(struct pii_scanner *scanner, struct slice text, bool is_decided, struct pii_found *found)
+static void point_into_escaped(
+	struct pii_scanner *scanner, const struct pii_text *text, bool is_decided, struct pii_found *found)
 {
-	struct escape_walk walk = {.text = text};
+	struct escape_walk walk = {text->bytes, text->from, text->from};
 
 	for (size_t i = 0; i < found->count; i++) {
 		scanner->matches[i].begin = (uint32_t)pii_escaped_offset(&walk, scanner->matches[i].begin);
 		scanner->matches[i].end = (uint32_t)pii_escaped_offset(&walk, scanner->matches[i].end);
 	}
-	found->decided = is_decided ? text.size : pii_escaped_offset(&walk, found->decided);
-	found->context = pii_escaped_offset(&(struct escape_walk){.text = text}, found->context);
+	found->decided = is_decided ? text->bytes.size : pii_escaped_offset(&walk, found->decided);
+}
+
+/* What the next search of an open text starts from. No decider looks back from a placeholder. */
+static void leave_state(const struct search *search, struct pii_found *found)
+{
+	const struct pii_rules *rules = search->probe.rules;
+	const struct slice bytes = search->text.bytes;
+	const size_t size =
+		only_restores(rules) && !rules->custom_count
+			? 0
+			: MIN(search->next - step_back(bytes, search->next, CONTEXT_BYTES), PII_CONTEXT_BYTES_MAX);
+
+	found->context = slice_of(bytes.data + search->next - size, size);
+	if (is_wanted(&search->probe, PII_KIND_PHONE))
+		pii_table_advance(&found->table, &search->probe, search->text.from, search->next);
+	if (is_wanted(&search->probe, PII_KIND_API_KEY))
+		pii_private_key_advance(&found->private_key, &search->probe, search->text.from, search->next);
 }
 
 int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found)
 {
 	struct search search = {.scanner = scanner, .text = text, .probe.rules = rules};
-	bool escaped = has_escapes(text.bytes);
+	bool escaped = has_escapes(slice_after(text.bytes, text.from));
 
 	assert(text.from <= text.bytes.size && text.bytes.size <= UINT32_MAX);
 	if (escaped && !unescape(scanner, &search.text))
@@ -490,14 +579,11 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 		.decided = search.next,
 		.tail = search.tail,
 		.table = text.table,
-		.private_key = text.private_key,
-		.context = text.open ? step_back(search.text.bytes, search.next, CONTEXT_BYTES) : 0};
-	if (text.open && is_wanted(&search.probe, PII_KIND_PHONE))
-		pii_table_advance(&found->table, &search.probe, search.text.from, search.next);
-	if (text.open && is_wanted(&search.probe, PII_KIND_API_KEY))
-		pii_private_key_advance(&found->private_key, &search.probe, search.text.from, search.next);
+		.private_key = text.private_key};
+	if (text.open)
+		leave_state(&search, found);
 	if (escaped)
-		point_into_escaped(scanner, text.bytes, !text.open && found->decided == search.text.bytes.size, found);
+		point_into_escaped(scanner, &text, !text.open && found->decided == search.text.bytes.size, found);
 	return 0;
 }
 

@@ -1,6 +1,8 @@
 /* The name that a value is assigned to, as code, shells, YAML, JSON, XML and connection strings write it. */
 #include "proto/pii/internal.h"
 
+#include <endian.h>
+
 /* Reads backwards from a value, no further than a stream keeps its context. */
 struct reader {
 	const unsigned char *bytes;
@@ -18,12 +20,12 @@ static int last(const struct reader *reader)
 }
 
 /* Takes one character of `set` and returns it, or returns 0. */
-static int take_one(struct reader *reader, const char *set)
+static inline int take_one(struct reader *reader, const char *set)
 {
 	return is_any(last(reader), set) ? reader->bytes[--reader->at] : 0;
 }
 
-static bool take_all(struct reader *reader, const char *set)
+static inline bool take_all(struct reader *reader, const char *set)
 {
 	size_t from = reader->at;
 
@@ -33,7 +35,7 @@ static bool take_all(struct reader *reader, const char *set)
 }
 
 /* Ignores case. In `words`, a space matches an optional separator, and ^ the start of a word, as in botToken. */
-static bool take_words(struct reader *reader, const char *words)
+static inline bool take_words(struct reader *reader, const char *words)
 {
 	struct reader ahead = *reader;
 
@@ -127,23 +129,51 @@ static bool takes_argument(struct reader name)
 	return name.bytes[before.at] == '-' || (take_one(&before, " ") && take_words(&before, "^env"));
 }
 
-static enum value_name classify(struct reader name, bool has_operator)
+/* A fast filter on the last three letters, because a stream runs this check at every word of prose. */
+static bool may_name_a_secret(const struct reader *name)
 {
-	static const char *const passwords[] = {"password", "passwd", NULL}, *const short_ones[] = {
-										     "^pass", "^pwd", NULL};
-	static const char *const phones[] = {
-		"^phone", "telephone", "cellphone", "^tel", "^mobile", "^fax", "msisdn", "whatsapp", "telefon", NULL};
-	static const char *const endings[] = {" number", " no", " nr", NULL};
+	static const char endings[][4] = {
+		"ord", "swd", "ass", "pwd", "ase", "key", "ken", "ret", "rer", "uth", "ial", "als"};
+	const unsigned char *end = name->bytes + name->at;
+	bool found = false;
+	uint32_t ending;
+
+	if (name->at - name->first < 3)
+		return false;
+	ending = htole32((uint32_t)(end[-3] | end[-2] << 8 | end[-1] << 16) | 0x202020); /* in lower case */
+	for (size_t i = 0; i < COUNT_OF(endings); i++)
+		found |= memcmp(&ending, endings[i], sizeof(ending)) == 0;
+	return found;
+}
+
+static enum value_name classify_secret(struct reader name, bool has_operator)
+{
+	static const char *const passwords[] = {"password", "passwd", NULL};
+	static const char *const short_ones[] = {"^pass", "^pwd", NULL};
 
 	if (ends_with_any(name, (const char *const[]){"pass phrase", NULL}))
 		return NAME_PASSPHRASE;
 	if (ends_with_any(name, passwords) ||
 		(ends_with_any(name, short_ones) && (has_operator || takes_argument(name))))
 		return NAME_PASSWORD;
-	if (names_a_key(name))
-		return NAME_KEY;
+	return names_a_key(name) ? NAME_KEY : NAME_OTHER;
+}
+
+static bool names_a_phone(struct reader name)
+{
+	static const char *const phones[] = {
+		"^phone", "telephone", "cellphone", "^tel", "^mobile", "^fax", "msisdn", "whatsapp", "telefon", NULL};
+	static const char *const endings[] = {" number", " no", " nr", NULL};
+
 	take_any(&name, endings);
-	return has_operator && ends_with_any(name, phones) ? NAME_PHONE : NAME_OTHER;
+	return ends_with_any(name, phones);
+}
+
+static enum value_name classify(struct reader name, bool has_operator)
+{
+	const enum value_name secret = may_name_a_secret(&name) ? classify_secret(name, has_operator) : NAME_OTHER;
+
+	return secret == NAME_OTHER && has_operator && names_a_phone(name) ? NAME_PHONE : secret;
 }
 
 /* Takes one of = : := => ==, the end of a tag, or the comma in define('NAME', 'value'). */
@@ -185,23 +215,6 @@ static void take_link(struct reader *reader)
 		*reader = name;
 }
 
-/* A fast filter on the last three letters, because a stream runs this check at every word of prose. */
-static bool may_name_a_secret(const struct reader *name)
-{
-	static const char endings[][4] = {
-		"ord", "swd", "ass", "pwd", "ase", "key", "ken", "ret", "rer", "uth", "ial", "als"};
-	char ending[4] = "";
-
-	if (name->at - name->first < 3)
-		return false;
-	for (size_t i = 0; i < 3; i++)
-		ending[i] = (char)to_lower(name->bytes[name->at - 3 + i]);
-	for (size_t i = 0; i < COUNT_OF(endings); i++)
-		if (memcmp(ending, endings[i], sizeof(ending)) == 0)
-			return true;
-	return false;
-}
-
 /* Takes one quote, or three of a kind. Two quotes are an empty string. */
 static int take_opening_quote(struct reader *reader)
 {
@@ -231,7 +244,7 @@ struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 	}
 	if (take_words(&reader, "^is"))
 		take_one(&reader, " ");
-	if (has_operator || may_name_a_secret(&reader))
+	if (is_letter(last(&reader))) /* as every name that means something does */
 		assignment.name = classify(reader, has_operator);
 	assignment.is_any_key =
 		assignment.name == NAME_KEY && to_lower(last(&reader)) == 'y' && !names_a_secret(reader);

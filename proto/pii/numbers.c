@@ -11,11 +11,11 @@ struct number {
 		int separator;        /* before the group; of several, the last that is not a space */
 		size_t end;
 	} groups[GROUPS_MAX];
-	char digits[DIGITS_MAX];
+	char digits[2 * DIGITS_MAX + 1]; /* with room for a group that is one too many */
 };
 
 /* Takes one separator and returns it, or 0. No-break and thin spaces count as ' ', typographic hyphens as '-'. */
-static int take_separator(struct probe *probe, size_t *at)
+static inline int take_separator(struct probe *probe, size_t *at)
 {
 	static const struct {
 		const char *written;
@@ -54,12 +54,14 @@ static void read_groups(struct probe *probe, size_t at, struct number *number)
 	int separator = 0;
 
 	do {
-		size_t end = skip(probe, at, is_digit, DIGITS_MAX + 1);
-		unsigned size = (unsigned)(end - at);
+		size_t end = at;
+		unsigned size;
 
+		for (int c; end - at <= DIGITS_MAX && is_digit(c = peek(probe, end)); end++)
+			number->digits[total + end - at] = (char)c;
+		size = (unsigned)(end - at);
 		if (!size || size > DIGITS_MAX - total)
 			return;
-		memcpy(number->digits + total, probe->bytes + at, size);
 		total += size;
 		number->groups[number->group_count++] = (struct group){size, total, separator, end};
 		at = end;
@@ -172,8 +174,8 @@ static bool decide_card(struct probe *probe, const struct number *number)
 {
 	for (unsigned count = number->group_count; count && number->groups[count - 1].total >= 12; count--) {
 		const struct group *last = &number->groups[count - 1];
-		bool likely = has_issuer(number->digits, last->total) && !is_suffix(probe, number->begin) &&
-			      !is_middle_of_number(probe, number, count);
+		bool likely = (count == 1 || number->groups[0].size == 4) && has_issuer(number->digits, last->total) &&
+			      !is_suffix(probe, number->begin) && !is_middle_of_number(probe, number, count);
 
 		if (!is_grouped_as_card(number, count) || !ends_number(probe, last->end) ||
 			!passes_luhn(number->digits, last->total) || is_like_time(number, last->total))
@@ -334,7 +336,9 @@ bool pii_decide_number(struct probe *probe, size_t begin)
 		return false;
 	if (peek_back(probe, begin, 1) == '.' && is_any(peek_back(probe, begin, 2), "-,[(")) /* a decimal, as -.5 */
 		return false;
-	number = (struct number){.begin = begin};
+	number.begin = begin;
+	number.group_count = 0;
+	number.groups[1] = (struct group){0}; /* Some checks read it even of a number that has only one group. */
 	read_groups(probe, first, &number);
 	if (!number.group_count || number.groups[number.group_count - 1].total < PHONE_DIGITS_MIN)
 		return false;

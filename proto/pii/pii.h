@@ -23,6 +23,7 @@ enum pii_kind {
 };
 
 enum { PII_BUILT_IN = (1 << PII_KIND_PLACEHOLDER) - 1, PII_CUSTOM_SETS_MAX = 5, PII_VALUE_BYTES_MAX = 16384 };
+enum { PII_CONTEXT_BYTES_MAX = 72 };
 
 #define PII_SEALED_MARK "<tollgate1.masked."
 
@@ -72,7 +73,7 @@ struct pii_private_key {
 
 struct pii_text {
 	struct slice bytes;
-	size_t from; /* earlier bytes were already searched, and are context */
+	size_t from; /* Earlier bytes are the context that the previous search has left. */
 	bool open;
 	enum pii_tail tail;                 /* from the previous search */
 	struct pii_table table;             /* from the previous search */
@@ -91,7 +92,7 @@ struct pii_found {
 	const struct pii_match *matches; /* in order, without overlaps; valid until the scanner's next use */
 	size_t count;
 	size_t decided;                     /* where the next search resumes; the text's size if it is not open */
-	size_t context;                     /* the next search needs the bytes from here on */
+	struct slice context; /* for the next search, without escapes; valid as the matches and the text are */
 	enum pii_tail tail;                 /* the tail of a key that reaches `decided` */
 	struct pii_table table;             /* the state at `decided`, if the text is open */
 	struct pii_private_key private_key; /* likewise */

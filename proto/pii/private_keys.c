@@ -59,6 +59,8 @@ static void end_word(struct pii_private_key *key, int next)
 /* A key ends at the next five dashes. Without an END line, it ends where too many short words follow each other. */
 void pii_private_key_advance(struct pii_private_key *key, const struct probe *probe, size_t from, size_t to)
 {
+	if (!key->words_left && !memchr(probe->bytes + from, '-', to - from))
+		return;
 	for (size_t at = from; at < to; at++) {
 		const int c = probe->bytes[at];
 

@@ -4,16 +4,16 @@
 
 enum { LONG_HOLD_BYTES = 2 * PATTERN_WIDTH_BYTES_MAX };
 
-static void drop_old_context(struct pii_stream *stream)
+/* Puts the context in the place of what the last search has decided. It is never longer than that. */
+static void drop_decided(struct pii_stream *stream)
 {
 	struct text *window = &stream->window;
+	const size_t held_bytes = window->size - stream->decided;
 
-	if (!stream->context)
-		return;
-	window->size -= stream->context;
-	memmove(window->data, window->data + stream->context, window->size);
-	stream->decided -= stream->context;
-	stream->context = 0;
+	memmove(window->data + stream->context_bytes, window->data + stream->decided, held_bytes);
+	memcpy(window->data, stream->context, stream->context_bytes);
+	window->size = stream->context_bytes + held_bytes;
+	stream->decided = stream->context_bytes;
 }
 
 /* Each search reads the held bytes again. A long value has to grow by an eighth first, which keeps the time linear. */
@@ -29,7 +29,8 @@ int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_sc
 	struct text *window = &stream->window;
 	int err;
 
-	drop_old_context(stream);
+	if (stream->decided > stream->context_bytes)
+		drop_decided(stream);
 	if (!arena_text_reserve(arena, window, piece.size + 1))
 		return -ENOMEM;
 	text_add(window, piece);
@@ -47,7 +48,9 @@ int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_sc
 	stream->tail = release->found.tail;
 	stream->table = release->found.table;
 	stream->private_key = release->found.private_key;
-	stream->context = last ? window->size : release->found.context;
+	stream->context_bytes = release->found.context.size;
+	if (stream->context_bytes)
+		memcpy(stream->context, release->found.context.data, stream->context_bytes);
 	stream->held_bytes = window->size - stream->decided;
 	return 0;
 }

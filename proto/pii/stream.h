@@ -7,7 +7,9 @@
 
 struct pii_stream {         /* begins zeroed */
 	struct text window; /* context, then the bytes that are held back */
-	size_t context, decided;
+	size_t decided;
+	size_t context_bytes; /* without escapes, so that no search has to read these again */
+	char context[PII_CONTEXT_BYTES_MAX];
 	size_t held_bytes; /* after the last search */
 	enum pii_tail tail;
 	struct pii_table table;

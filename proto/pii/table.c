@@ -2,6 +2,7 @@
 #include "proto/pii/internal.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 enum { HEADING_BYTES_MAX = 40, COLUMNS_MAX = 64 };
 
@@ -40,27 +41,55 @@ static void end_line(struct pii_table *table)
 	*table = next;
 }
 
+enum byte_trait { IS_LETTER = 1, IS_DIGIT = 2, IS_OF_CODE = 4, IS_QUOTE = 8, ENDS_CELL = 16 };
+
+#define TRAITS(c)                                                                                                      \
+	((((c) | 0x20) >= 'a' && ((c) | 0x20) <= 'z') * IS_LETTER | ((c) >= '0' && (c) <= '9') * IS_DIGIT |            \
+		((c) == '=' || (c) == '{') * IS_OF_CODE | ((c) == '"') * IS_QUOTE |                                    \
+		((c) == '\n' || (c) == ',' || (c) == ';' || (c) == '\t' || (c) == '|') * ENDS_CELL)
+#define TRAITS_4(c) TRAITS(c), TRAITS((c) + 1), TRAITS((c) + 2), TRAITS((c) + 3)
+#define TRAITS_16(c) TRAITS_4(c), TRAITS_4((c) + 4), TRAITS_4((c) + 8), TRAITS_4((c) + 12)
+#define TRAITS_64(c) TRAITS_16(c), TRAITS_16((c) + 16), TRAITS_16((c) + 32), TRAITS_16((c) + 48)
+
+static const uint8_t traits_of[256] = {TRAITS_64(0), TRAITS_64(64)};
+
+/* `traits` are those of all the bytes together. */
+static void extend_cell(struct pii_table *table, size_t bytes, unsigned traits)
+{
+	table->cell_bytes = (uint8_t)MIN(table->cell_bytes + bytes, HEADING_BYTES_MAX + 1);
+	table->cell_has_word |= (traits & IS_LETTER) != 0;
+	table->is_code |= (traits & IS_OF_CODE) != 0;
+	table->has_number |= (traits & IS_DIGIT) && table->phones && table->columns[table->separator];
+}
+
+static void take_sign(struct pii_table *table, const struct probe *probe, size_t at)
+{
+	const int c = probe->bytes[at];
+
+	if (c == '\n') {
+		end_cell(table, probe, at, table->last_separator);
+		end_line(table);
+	} else if (c == '"' || table->quoted) {
+		extend_cell(table, 1, 0);
+		table->quoted ^= c == '"';
+	} else {
+		table->last_separator = separator_of(c);
+		end_cell(table, probe, at, table->last_separator);
+		if (table->columns[table->last_separator] < COLUMNS_MAX)
+			table->columns[table->last_separator]++;
+	}
+}
+
 void pii_table_advance(struct pii_table *table, const struct probe *probe, size_t from, size_t to)
 {
-	for (size_t at = from; at < to; at++) {
-		int c = probe->bytes[at];
+	for (size_t at = from; at < to; from = ++at) {
+		unsigned traits = 0;
 
-		if (c == '\n') {
-			end_cell(table, probe, at, table->last_separator);
-			end_line(table);
-		} else if (!is_alnum(c) && !table->quoted && is_any(c, separators)) {
-			table->last_separator = separator_of(c);
-			end_cell(table, probe, at, table->last_separator);
-			if (table->columns[table->last_separator] < COLUMNS_MAX)
-				table->columns[table->last_separator]++;
-		} else {
-			if (table->cell_bytes <= HEADING_BYTES_MAX)
-				table->cell_bytes++;
-			table->cell_has_word |= is_letter(c);
-			table->quoted ^= c == '"';
-			table->is_code |= c == '=' || c == '{';
-			table->has_number |= is_digit(c) && table->phones && table->columns[table->separator];
-		}
+		for (; at < to && traits_of[probe->bytes[at]] < IS_QUOTE; at++)
+			traits |= traits_of[probe->bytes[at]];
+		extend_cell(table, at - from, traits);
+		if (at < to)
+			take_sign(table, probe, at);
 	}
 }
 

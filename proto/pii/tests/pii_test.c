@@ -1,4 +1,5 @@
 /* What is found, and that a stream finds the same under every cut and in every form of escapes. */
+#include "core/rand.h"
 #include "proto/pii/stream.h"
 #include "proto/pii/tests/samples.h"
 
@@ -508,11 +509,36 @@ static void test_a_key_with_a_doubtful_head_is_found(void **state)
 	expect_in_every_form("eyJ" LONG ".a.", "eyJ" LONG ".a.");
 }
 
+/* In a stream the deciders run at every word. */
+static void test_proposals_miss_nothing_among_numbers(void **state)
+{
+	enum { ROUNDS = 20000, PIECES = 24 };
+	static const char *const pieces[] = {" ", " ", "-", ".", ",", ":", "(", ")", "+", "/", "\n", "x", "\u00a0",
+		"\"", "1", "44", "415", "555", "0132", "4111", "2025", "078-05-1120", "4111111111111111",
+		"415-555-0132", "10.1.2.3", "@example.org", "phone", "call ", "card ", "order ", "name,phone\n",
+		"password=", "token: ", SHORT, "the "};
+	const struct pii_rules usual = rules;
+	char text[TEXT_BYTES], proposed[TEXT_BYTES];
+	struct rand rand;
+
+	(void)state;
+	rand_seed(&rand, SEED);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		char *end = text;
+
+		for (unsigned i = 0; i < PIECES; i++)
+			end = stpcpy(end, pieces[rand_below(&rand, sizeof(pieces) / sizeof(pieces[0]))]);
+		rules = (struct pii_rules){.kinds = round % 2 ? DEFAULT_KINDS : PII_BUILT_IN};
+		expect_in_pieces(text, TEXT_BYTES, TEXT_BYTES, hide_whole(text, proposed));
+	}
+	rules = usual;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_precision_and_recall),
 		cmocka_unit_test(test_no_cut_and_no_escape_leaks), cmocka_unit_test(test_edges_and_rare_kinds),
-		cmocka_unit_test(test_passwords_in_urls),
+		cmocka_unit_test(test_passwords_in_urls), cmocka_unit_test(test_proposals_miss_nothing_among_numbers),
 		cmocka_unit_test(test_only_the_lines_of_a_private_key_are_values),
 		cmocka_unit_test(test_secrets_by_their_names_in_the_usual_formats),
 		cmocka_unit_test(test_keys_that_resemble_code), cmocka_unit_test(test_passwords_need_not_be_random),
