@@ -89,7 +89,7 @@ static void fuzz_events(struct guard *guard, struct slice text, struct cuts cuts
 	struct slice reply = slice_cut(&text, '\n');
 	struct json_parser *of_reply = json_parser_open(INPUT_BYTES_MAX);
 	struct pii_editor screen;
-	struct event_filter filter = {.editor = &screen.editor};
+	struct event_filter filter = {.editor = &screen.editor, .repeats = true};
 	struct text screened = {0};
 	const struct hook_settings hook = {.when = HOOK_RESPONSE};
 	struct hook_check check = {.facts = SLICE("{")};

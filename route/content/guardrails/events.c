@@ -23,7 +23,7 @@ struct event {
 	struct slice lead; /* the lines before the JSON, with "data:" */
 	struct slice type;
 	unsigned delta_count;
-	json_ref arguments;      /* a delta of a tool's arguments that does not end its choice, or JSON_NONE */
+	json_ref delta;          /* one that does not end its choice, or JSON_NONE */
 	struct channel *channel; /* of that delta */
 };
 
@@ -261,6 +261,17 @@ static void enter_channel(struct channel *channel, struct piece *piece, bool end
 	piece->last = ends_choice || (channel->position.previous == '}' && !channel->position.depth);
 }
 
+static bool is_empty_text(const struct piece *piece)
+{
+	return !piece->bytes.size && !(piece->traits & TEXT_OF_TOOL);
+}
+
+/* An editor tells such a delta by its place, which a repeated one lacks. */
+static bool is_of_summary(const struct json_parser *json, const struct place *place)
+{
+	return slice_starts_with(chat_member_text(json, place->up->value, SLICE("type")), SLICE("compaction"));
+}
+
 static bool locate(struct walk *walk, const struct place *place, struct piece *piece)
 {
 	struct event *event = (struct event *)walk;
@@ -272,12 +283,14 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 	int64_t group;
 
 	if (owner == JSON_NONE) {
-		piece->traits |= slice_equal(place->key, SLICE("args")) ? 0 : TEXT_REPEATED; /* those have no deltas */
+		if (slice_equal(place->key, SLICE("args"))) /* These come whole, as their only delta. */
+			event->delta_count++;
+		else
+			piece->traits |= TEXT_REPEATED;
 		return true;
 	}
 	piece->traits = traits_of_delta(event->type, piece->traits);
-	if (slice_ends_with(event->type, SLICE("audio.delta")) ||
-		(!piece->bytes.size && !(piece->traits & TEXT_OF_TOOL)))
+	if (slice_ends_with(event->type, SLICE("audio.delta")) || is_empty_text(piece))
 		return false;
 	group = group_of(walk->json, owner);
 	while (channel && !(channel->group == group && slice_equal(channel->path, text_slice(&path))))
@@ -290,18 +303,27 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 	channel->in_event = true;
 	enter_channel(channel, piece, is_finished(walk->json, owner));
 	event->delta_count++;
-	if ((piece->traits & TEXT_OF_TOOL) && piece->traits == channel->traits && !piece->last) {
-		event->arguments = place->value;
+	if (piece->traits == channel->traits && !piece->last && !is_of_summary(walk->json, place)) {
+		event->delta = place->value;
 		event->channel = channel;
 	}
 	return true;
 }
 
-/* ---- deltas of arguments, which are followed from their first byte, without parsing each ---- */
+/* ---- events that repeat the one before, but for their delta, and need no parsing ---- */
 
 enum shape_value { VALUE_TEXT, VALUE_SEQUENCE, VALUE_PADDING };
 
-static void take_shape(const struct event *event)
+static bool differs_only_in(const struct json_parser *json, json_ref value, struct slice edited)
+{
+	const struct slice document = json_document(json), raw = json_raw(json, value);
+	const size_t begin = (size_t)(raw.data - document.data);
+
+	return slice_starts_with(edited, slice_of(document.data, begin + 1)) &&
+	       slice_ends_with(edited, slice_after(document, begin + raw.size - 1));
+}
+
+static void take_shape(const struct event *event, struct slice edited)
 {
 	struct event_filter *filter = event->filter;
 	struct json_parser *json = event->guard->tools->json;
@@ -309,14 +331,25 @@ static void take_shape(const struct event *event)
 
 	while (open && open != event->channel)
 		open = open->next;
-	if (open && event->delta_count == 1 &&
-		json_shape_take(&filter->shape, json,
-			(const json_ref[]){[VALUE_TEXT] = event->arguments,
-				[VALUE_SEQUENCE] =
-					filter->numbered ? json_member(json, 0, SLICE("sequence_number")) : JSON_NONE,
-				[VALUE_PADDING] = json_member(json, 0, SLICE("obfuscation"))},
-			event->guard->arena))
+	if (!open || event->delta_count != 1 || !differs_only_in(json, event->delta, edited) ||
+		(event->walk.gathered_value && event->walk.gathered_value != event->delta))
+		return;
+	filter->gathered = event->walk.gathered;
+	if (json_shape_take(&filter->shape, json,
+		    (const json_ref[]){[VALUE_TEXT] = event->delta,
+			    [VALUE_SEQUENCE] =
+				    filter->numbered ? json_member(json, 0, SLICE("sequence_number")) : JSON_NONE,
+			    [VALUE_PADDING] = json_member(json, 0, SLICE("obfuscation"))},
+		    event->guard->arena))
 		filter->repeated = event->channel;
+}
+
+static bool padding_stays(struct guard_editor *editor, const struct json_filling *filling, char *memory)
+{
+	const struct piece piece = {
+		.bytes = json_filling_string(filling, VALUE_PADDING, memory), .traits = TEXT_REPEATED, .last = true};
+
+	return !piece.bytes.size || slice_equal(editor->edit(editor, &piece), piece.bytes);
 }
 
 /* False: the event has to be parsed. `data` is the end of `event`. */
@@ -329,13 +362,14 @@ static bool repeat_delta(struct event_filter *filter, struct slice event, struct
 	struct piece piece;
 
 	if (!filter->repeated || filter->added_events || data.size > sizeof(memory) ||
-		!json_shape_match(&filter->shape, data, &filling) ||
-		filter->concerns(editor, filling.values[VALUE_PADDING]))
+		!json_shape_match(&filter->shape, data, &filling) || !padding_stays(editor, &filling, memory))
 		return false;
 	piece = (struct piece){
 		.bytes = json_filling_string(&filling, VALUE_TEXT, memory), .traits = filter->repeated->traits};
+	if (filter->gathered)
+		guard_add(editor->guard, filter->gathered, piece.bytes);
 	enter_channel(filter->repeated, &piece, false);
-	edited = editor->edit(editor, &piece);
+	edited = is_empty_text(&piece) ? piece.bytes : editor->edit(editor, &piece);
 	if (filter->numbered)
 		filter->next_sequence = (int64_t)json_filling_number(&filling, VALUE_SEQUENCE) + 1;
 	if (slice_equal(edited, piece.bytes)) {
@@ -377,7 +411,7 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 		.filter = filter,
 		.guard = guard,
 		.lead = lead,
-		.arguments = JSON_NONE,
+		.delta = JSON_NONE,
 		.type = chat_member_text(json, 0, SLICE("type"))};
 	int64_t sequence = integer_member(json, 0, SLICE("sequence_number"), -1);
 	struct slice document;
@@ -390,8 +424,8 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 		channel->in_event = false;
 	document = walk_all(&event.walk);
 	close_ended(&event);
-	if (filter->concerns && event.channel && document.data == json_document(json).data)
-		take_shape(&event);
+	if (filter->repeats && event.channel && !filter->added_events)
+		take_shape(&event, document);
 	guard_add(guard, &filter->out, lead);
 	if (filter->numbered && filter->added_events) {
 		add_renumbered(&event, document);
@@ -401,13 +435,17 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 	}
 }
 
+/* A tool's arguments concern every editor, so their shape is tried first. */
 static void read_event(struct event_filter *filter, struct slice event, struct slice data)
 {
 	struct guard *guard = filter->editor->guard;
+	const bool is_of_tool = filter->repeated && (filter->repeated->traits & TEXT_OF_TOOL);
 
+	if (is_of_tool && repeat_delta(filter, event, data))
+		return;
 	if (filter->concerns && !filter->added_events && !filter->concerns(filter->editor, data))
 		guard_add(guard, &filter->out, event);
-	else if (guard_parse(guard, guard->tools->json, data))
+	else if ((is_of_tool || !repeat_delta(filter, event, data)) && guard_parse(guard, guard->tools->json, data))
 		edit_event(filter, slice_of(event.data, event.size - data.size));
 }
 
@@ -425,7 +463,7 @@ static void pass_event(struct event_filter *filter, struct slice event)
 		close_group(filter, EVERY_GROUP);
 	if (is_end || slice_starts_with(line, SLICE(":")))
 		guard_add(guard, &filter->out, event);
-	else if (!repeat_delta(filter, event, data))
+	else
 		read_event(filter, event, data);
 	guard_add(guard, &filter->out, SLICE("\n\n"));
 	if (guard_refuses(guard))

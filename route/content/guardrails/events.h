@@ -10,18 +10,20 @@
 
 #define SUMMARY_COMMENT ": x-llm-gateway " /* no delta follows it */
 
-struct event_filter { /* Set the first two members and zero the rest. */
+struct event_filter { /* Set the first three members and zero the rest. */
 	struct guard_editor *editor;
 	bool (*concerns)(
 		const struct guard_editor *editor, struct slice event); /* false: skip it unread. May be NULL. */
+	bool repeats; /* Of events that differ only in a delta, the editor need see the rest only once. */
 	struct text unfinished;                                         /* the start of an incomplete event */
 	struct text edited, out;
 	struct channel *channels;
 	unsigned channel_count;
 	int64_t next_sequence, added_events; /* the Responses API numbers its events */
 	bool numbered;
-	/* With `concerns`: a delta of a tool's arguments that passed unchanged. The next mostly has its shape. */
+	/* With `repeats`: the last event's delta, if nothing else in it was edited. The next mostly has its shape. */
 	struct channel *repeated; /* NULL: there is none */
+	struct text *gathered;    /* as in struct walk; may be NULL */
 	struct json_shape shape;
 };
 

@@ -8,8 +8,10 @@
 #include "route/content/guardrails/restored.h"
 
 #include <assert.h>
+#include <errno.h>
 
 enum { BY_WORDS = 0x80 }; /* beside a match's kind */
+enum { NOTES_BYTES_MAX = 256 << 10 }; /* for about 80,000 matches */
 
 /* Replaying a run costs about as much as searching an eighth of its bytes, and four bytes for each of its notes. */
 enum { REPLAYED_BYTES_PER_BYTE = 8, BYTES_PER_NOTE_BYTE = 4 };
@@ -19,6 +21,38 @@ struct surveyed_run {
 	json_ref first;
 	struct slice notes; /* NULL data: there were too many, so the run is searched again */
 };
+
+/* The walks' memory need not last as long as the call. NULL: there is none. */
+static void *alloc_temporary(const struct findings *findings, size_t bytes)
+{
+	struct arena *arena = findings->guard->arena;
+	const bool before = arena_use_temporary(arena, true);
+	void *memory = arena_alloc(arena, bytes);
+
+	arena_use_temporary(arena, before);
+	return memory;
+}
+
+static void clear_notes(struct findings *findings)
+{
+	char *memory = findings->notes.start;
+
+	findings->notes =
+		packer_over(memory, memory == findings->first_bytes ? sizeof(findings->first_bytes) : NOTES_BYTES_MAX);
+}
+
+/* Keeps the first bytes of notes that are full. False: they cannot grow. */
+static bool enlarge_notes(struct findings *findings, size_t kept_bytes)
+{
+	char *memory =
+		findings->notes.start == findings->first_bytes ? alloc_temporary(findings, NOTES_BYTES_MAX) : NULL;
+
+	if (!memory)
+		return false;
+	findings->notes = packer_over(memory, NOTES_BYTES_MAX);
+	pack_bytes(&findings->notes, findings->first_bytes, kept_bytes);
+	return true;
+}
 
 /* ---- what findings depend on ---- */
 
@@ -57,14 +91,27 @@ static void name_policy(struct findings *findings, bool takes_thoughts)
 /* A search for known values depends on the placeholders too. They are only ever added. */
 static void name_placeholders(struct findings *findings)
 {
+	enum { GROUP_BYTES = 2048 }; /* Each string of a name has a price, so many texts share one. */
 	const struct placeholders *map = &findings->guard->placeholders;
+	char memory[GROUP_BYTES];
+	struct packer group = PACKER(memory);
 
+	if (findings->named_placeholders >= map->count)
+		return;
 	for (const struct placeholder *entry = map->latest; findings->named_placeholders < map->count;
 		findings->named_placeholders++, entry = entry->earlier) {
-		memo_name_add(&findings->policy, entry->text[PLACEHOLDER_NAME]);
-		memo_name_add(&findings->policy, entry->text[PLACEHOLDER_VALUE]);
-		findings->member_value = JSON_NONE;
+		for (const struct slice *text = entry->text; text < entry->text + PLACEHOLDER_SIDES; text++) {
+			pack_u32(&group, (uint32_t)text->size);
+			if (packed_bytes(&group) + text->size + sizeof(uint32_t) <= GROUP_BYTES) {
+				pack_slice(&group, *text);
+				continue;
+			}
+			memo_name_add_joined(&findings->policy, (const struct slice[]){packed(&group), *text}, 2);
+			group = PACKER(memory);
+		}
 	}
+	memo_name_add(&findings->policy, packed(&group));
+	findings->member_value = JSON_NONE;
 }
 
 static struct memo_name name_run(struct findings *findings, const struct walk_run *run)
@@ -90,7 +137,10 @@ static struct memo_name name_run(struct findings *findings, const struct walk_ru
 void findings_begin(struct findings *findings, const struct guard_editor *editor, const struct pii_rules *rules,
 	const struct json_parser *request)
 {
-	memset(findings, 0, offsetof(struct findings, bytes));
+	memset(findings, 0, offsetof(struct findings, first_bytes));
+	findings->notes = PACKER(findings->first_bytes);
+	findings->matches = findings->first_matches;
+	findings->match_capacity = FINDINGS_FIRST_MATCHES;
 	findings->guard = editor->guard;
 	findings->rules = rules;
 	findings->surveys = true;
@@ -117,12 +167,10 @@ void findings_rewind(struct findings *findings)
 
 /* ---- the matches of a text ---- */
 
-static void note_matches(struct findings *findings, uint32_t text, const struct pii_found *found)
+static void write_matches(struct packer *p, uint32_t text, const struct pii_found *found)
 {
-	struct packer *p = &findings->notes;
 	uint32_t at = 0;
 
-	findings->has_findings = true;
 	pack_varint(p, text);
 	pack_varint(p, found->count);
 	for (const struct pii_match *match = found->matches; match < found->matches + found->count && !p->full;
@@ -134,6 +182,18 @@ static void note_matches(struct findings *findings, uint32_t text, const struct 
 		if (match->kind == PII_KIND_CUSTOM)
 			pack_bytes(p, (const uint8_t[]){match->set, match->pattern}, 2);
 	}
+}
+
+static void note_matches(struct findings *findings, uint32_t text, const struct pii_found *found)
+{
+	const size_t before = packed_bytes(&findings->notes);
+
+	findings->has_findings = true;
+	if (findings->notes.full)
+		return;
+	write_matches(&findings->notes, text, found);
+	if (findings->notes.full && enlarge_notes(findings, before))
+		write_matches(&findings->notes, text, found);
 }
 
 static struct pii_match read_match(struct unpacker *u, uint32_t at)
@@ -152,20 +212,29 @@ static struct pii_match read_match(struct unpacker *u, uint32_t at)
 	return match;
 }
 
-static struct pii_found replay_matches(struct findings *findings, uint32_t text, size_t text_bytes)
+static int replay_matches(struct findings *findings, uint32_t text, size_t text_bytes, struct pii_found *found)
 {
-	struct pii_found found = {.matches = findings->matches, .decided = text_bytes};
 	struct unpacker u = findings->replay;
 	uint32_t at = 0;
+	size_t count;
 
+	*found = (struct pii_found){.decided = text_bytes};
 	if (!unpack_has_more(&u) || unpack_varint(&u) != text)
-		return found;
-	found.count = unpack_varint(&u);
-	for (size_t i = 0; i < found.count; at = findings->matches[i++].end)
+		return 0;
+	count = unpack_varint(&u);
+	if (count > findings->match_capacity) {
+		findings->matches = alloc_temporary(findings, count * sizeof(*findings->matches));
+		findings->match_capacity = findings->matches ? count : 0;
+	}
+	if (!findings->matches)
+		return -ENOMEM;
+	for (size_t i = 0; i < count; at = findings->matches[i++].end)
 		findings->matches[i] = read_match(&u, at);
 	assert(!u.bad && at <= text_bytes);
 	findings->replay = u;
-	return found;
+	found->matches = findings->matches;
+	found->count = count;
+	return 0;
 }
 
 int findings_find(struct findings *findings, struct slice text, struct pii_found *found)
@@ -173,10 +242,8 @@ int findings_find(struct findings *findings, struct slice text, struct pii_found
 	const uint32_t number = findings->text_count++;
 	int err;
 
-	if (findings->source == FINDINGS_REPLAYED) {
-		*found = replay_matches(findings, number, text.size);
-		return 0;
-	}
+	if (findings->source == FINDINGS_REPLAYED)
+		return replay_matches(findings, number, text.size, found);
 	err = pii_find(&findings->guard->tools->scanner, findings->rules, (struct pii_text){.bytes = text}, found);
 	if (!err && found->count && findings->source == FINDINGS_NOTED)
 		note_matches(findings, number, found);
@@ -208,7 +275,7 @@ static void replay_run(struct findings *findings, struct slice notes, struct wal
 /* Returns the run's notes. NULL data: there are too many, or the guard has refused the call. */
 static struct slice search_run(struct findings *findings, struct walk *walk, const struct walk_run *run)
 {
-	findings->notes = PACKER(findings->bytes);
+	clear_notes(findings);
 	findings->has_findings = false;
 	pack_u8(&findings->notes, 0);
 	walk_from(findings, FINDINGS_NOTED, run->values.bytes.size, walk, run);
@@ -247,11 +314,21 @@ static void follow_survey(struct findings *findings, struct walk *walk, const st
 		walk_from(findings, FINDINGS_SEARCHED, run->values.bytes.size, walk, run);
 }
 
+/* NULL data: the memo has no such notes. */
+static struct slice recall(struct findings *findings, const struct memo_name *name)
+{
+	clear_notes(findings);
+	while (!memo_read(name, &findings->notes))
+		if (!findings->notes.full || !enlarge_notes(findings, 0))
+			return SLICE_NONE;
+	return packed(&findings->notes);
+}
+
 /* A value that becomes known within a run changes the search of its rest, so such a run is not remembered. */
 static void recall_or_search(struct findings *findings, struct walk *walk, const struct walk_run *run)
 {
 	const struct memo_name name = name_run(findings, run);
-	struct slice notes = memo_get(&name, findings->bytes);
+	struct slice notes = recall(findings, &name);
 
 	if (notes.data) {
 		replay_run(findings, notes, walk, run);

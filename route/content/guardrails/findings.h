@@ -9,7 +9,7 @@
 
 #include "route/content/guardrails/walk.h"
 
-enum { FINDINGS_MATCH_BYTES_MIN = 3 };
+enum { FINDINGS_FIRST_MATCHES = 256 };
 
 enum findings_source { FINDINGS_SEARCHED, FINDINGS_NOTED, FINDINGS_REPLAYED };
 
@@ -27,10 +27,12 @@ struct findings {
 	enum findings_source source;
 	bool has_findings;
 	uint32_t text_count;
-	struct packer notes;
+	struct packer notes; /* over `first_bytes`, until a run needs more */
 	struct unpacker replay;
-	char bytes[MEMO_VALUE_BYTES_MAX];
-	struct pii_match matches[MEMO_VALUE_BYTES_MAX / FINDINGS_MATCH_BYTES_MIN];
+	struct pii_match *matches; /* likewise */
+	size_t match_capacity;
+	char first_bytes[MEMO_VALUE_BYTES_MAX];
+	struct pii_match first_matches[FINDINGS_FIRST_MATCHES];
 };
 
 /* Call this before the survey. The editor's `takes` must be set. `rules` must outlive the walks. */

@@ -173,15 +173,20 @@ struct slice guard_allocated(struct guard *guard, struct slice bytes)
 	return bytes;
 }
 
-bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes)
+static __attribute__((noinline)) bool grow(struct guard *guard, struct text *text, size_t more_bytes)
 {
-	more_bytes += BUFFER_PADDING_BYTES;
 	if (!text->capacity) /* Allocate exactly: growing rounds up, which a large body cannot afford. */
 		*text = arena_text(guard->arena, more_bytes + FIRST_SPARE_BYTES);
 	if (!text->full && arena_text_reserve(guard->arena, text, more_bytes))
 		return true;
 	guard_refuse(guard, api_error_no_memory());
 	return false;
+}
+
+bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes)
+{
+	more_bytes += BUFFER_PADDING_BYTES;
+	return (more_bytes <= text->capacity - text->size && !text->full) || grow(guard, text, more_bytes);
 }
 
 void guard_add(struct guard *guard, struct text *text, struct slice bytes)

@@ -17,11 +17,16 @@ struct edit {
 	unsigned traits;
 };
 
-static void keep(struct edit *edit, struct slice bytes)
+static struct slice follow(struct edit *edit, struct slice bytes)
 {
-	guard_add(edit->guard, &edit->guard->edited, bytes);
 	if (edit->traits & TEXT_JSON)
 		json_position_advance(edit->position, bytes);
+	return bytes;
+}
+
+static void keep(struct edit *edit, struct slice bytes)
+{
+	guard_add(edit->guard, &edit->guard->edited, follow(edit, bytes));
 }
 
 static void add_escaped(struct guard *guard, struct slice string)
@@ -154,6 +159,8 @@ static struct slice edit_piece(struct edit *edit, const struct piece *piece)
 	}
 	edit->editor->held_bytes += piece->bytes.size - (release.found.decided - release.from);
 	edit->position = &state->position;
+	if (!release.found.count)
+		return follow(edit, slice_of(release.bytes + release.from, release.found.decided - release.from));
 	return write_release(edit, &release, state->stream.window.size);
 }
 

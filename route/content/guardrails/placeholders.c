@@ -1,23 +1,33 @@
 #include "route/content/guardrails/placeholders.h"
 
-#include "core/seeded_hash.h"
-
 #include <errno.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum { SIZE_BYTES = 2 };
 
-static struct placeholder **bucket_of(const struct placeholders *map, enum placeholder_side side, struct slice text)
+static uint32_t hash_of(const struct placeholders *map, struct slice text)
 {
-	return &map->buckets[seeded_hash(map->seed, text) & (map->bucket_count - 1)][side];
+	return (uint32_t)XXH3_64bits_withSeed(text.data, text.size, map->seed);
+}
+
+static struct placeholder **bucket_of(const struct placeholders *map, enum placeholder_side side, uint32_t hash)
+{
+	return &map->buckets[hash & (map->bucket_count - 1)][side];
 }
 
 const struct placeholder *placeholder_find(
 	const struct placeholders *map, enum placeholder_side side, struct slice text)
 {
-	const struct placeholder *entry = map->count ? *bucket_of(map, side, text) : NULL, *alias = NULL;
+	const struct placeholder *alias = NULL;
+	uint32_t hash;
 
-	for (; entry; entry = entry->in_bucket[side]) {
-		if (!slice_equal(entry->text[side], text))
+	if (!map->count)
+		return NULL;
+	hash = hash_of(map, text);
+	for (const struct placeholder *entry = *bucket_of(map, side, hash); entry; entry = entry->in_bucket[side]) {
+		if (entry->hashes[side] != hash || !slice_equal(entry->text[side], text))
 			continue;
 		if (!entry->is_alias)
 			return entry;
@@ -29,16 +39,17 @@ const struct placeholder *placeholder_find(
 static void enter(struct placeholders *map, struct placeholder *entry)
 {
 	for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++) {
-		struct placeholder **bucket = bucket_of(map, side, entry->text[side]);
+		struct placeholder **bucket = bucket_of(map, side, entry->hashes[side]);
 
 		entry->in_bucket[side] = *bucket;
 		*bucket = entry;
 	}
 }
 
+/* At most half of the buckets are in use, since each step along a chain may wait for memory. */
 static bool grow(struct placeholders *map)
 {
-	size_t count = map->count ? 4 * map->count : 8;
+	size_t count = map->count ? 8 * map->count : 8;
 	void *buckets = arena_zalloc(map->arena, count * sizeof(*map->buckets));
 
 	if (!buckets)
@@ -52,13 +63,17 @@ static bool grow(struct placeholders *map)
 
 struct placeholder *placeholder_add(struct placeholders *map, struct slice name, struct slice value)
 {
-	struct placeholder *entry = arena_alloc(map->arena, sizeof(*entry));
+	struct placeholder *entry = arena_alloc(map->arena, sizeof(*entry) + name.size + value.size + 2);
+	struct text texts;
 
-	name = arena_copy(map->arena, name);
-	value = arena_copy(map->arena, value);
-	if (!entry || !name.data || !value.data || (map->count == map->bucket_count && !grow(map)))
+	if (!entry || (map->count == map->bucket_count / 2 && !grow(map)))
 		return NULL;
-	*entry = (struct placeholder){.text = {name, value}, .earlier = map->latest};
+	texts = text_over((char *)(entry + 1), name.size + value.size + 2);
+	text_append(&texts, name, slice_of("", 1), value, slice_of("", 1));
+	*entry = (struct placeholder){
+		.text = {slice_of(texts.data, name.size), slice_of(texts.data + name.size + 1, value.size)},
+		.hashes = {hash_of(map, name), hash_of(map, value)},
+		.earlier = map->latest};
 	enter(map, entry);
 	map->latest = entry;
 	map->count++;
@@ -69,7 +84,7 @@ void placeholders_truncate(struct placeholders *map, size_t count)
 {
 	for (; map->count > count; map->count--, map->latest = map->latest->earlier) {
 		for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++) {
-			struct placeholder **link = bucket_of(map, side, map->latest->text[side]);
+			struct placeholder **link = bucket_of(map, side, map->latest->hashes[side]);
 
 			while (*link != map->latest)
 				link = &(*link)->in_bucket[side];

@@ -9,6 +9,7 @@ enum placeholder_side { PLACEHOLDER_NAME /* <EMAIL_1> */, PLACEHOLDER_VALUE, PLA
 struct placeholder {
 	struct slice text[PLACEHOLDER_SIDES];
 	struct placeholder *in_bucket[PLACEHOLDER_SIDES], *earlier;
+	uint32_t hashes[PLACEHOLDER_SIDES];
 	bool is_alias; /* of a deferred tool: its value may have another entry, and no row keeps it */
 };
 

@@ -73,6 +73,17 @@ bool thoughts_may_be_in(struct slice json)
 
 /* ---- responses ---- */
 
+static void gather(struct walk *walk, struct text *gathered, json_ref value)
+{
+	const struct slice text = value == JSON_NONE ? SLICE_NONE : json_string(walk->json, value);
+
+	guard_add(walk->editor->guard, gathered, text);
+	if (!text.size)
+		return;
+	walk->gathered = gathered;
+	walk->gathered_value = walk->gathered_value ? JSON_NONE : value;
+}
+
 static void follow_detail(struct thought_sealer *sealer, struct walk *walk, json_ref detail)
 {
 	json_ref member = json_member(walk->json, detail, SLICE("index"));
@@ -82,7 +93,7 @@ static void follow_detail(struct thought_sealer *sealer, struct walk *walk, json
 		sealer->detail_index = index;
 		sealer->detail.size = 0;
 	}
-	guard_add(walk->editor->guard, &sealer->detail, chat_member_text(walk->json, detail, SLICE("text")));
+	gather(walk, &sealer->detail, json_member(walk->json, detail, SLICE("text")));
 }
 
 static void follow_delta(
@@ -97,7 +108,7 @@ static void follow_delta(
 			sealer->thinking.size = 0;
 		else if (!slice_equal(place->up->key, SLICE("delta")))
 			return;
-		guard_add(walk->editor->guard, &sealer->thinking, json_string(walk->json, place->value));
+		gather(walk, &sealer->thinking, place->value);
 	}
 }
 
@@ -109,6 +120,7 @@ static struct slice take_thought(
 	struct text *gathered = shape == detail_shape ? &sealer->detail : &sealer->thinking;
 	struct slice own = chat_member_text(json, object, shape->text_key), thought;
 
+	walk->gathered_value = JSON_NONE;
 	if (!walk->locate || shape == item_shape)
 		gathered->size = 0;
 	if (shape == detail_shape)

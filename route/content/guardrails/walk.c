@@ -605,14 +605,17 @@ struct slice walk_finish(struct walk *walk)
 
 void json_position_advance(struct json_position *position, struct slice bytes)
 {
+	struct json_position at = *position;
+
 	for (size_t i = 0; i < bytes.size; i++) {
 		char c = bytes.data[i];
 
-		if (c == '"' && !position->escaped)
-			position->in_string = !position->in_string;
-		if (!position->in_string)
-			position->depth += (c == '{' || c == '[') - (c == '}' || c == ']');
-		position->escaped = position->in_string && c == '\\' && !position->escaped;
-		position->previous = c;
+		if (c == '"' && !at.escaped)
+			at.in_string = !at.in_string;
+		if (!at.in_string)
+			at.depth += (c == '{' || c == '[') - (c == '}' || c == ']');
+		at.escaped = at.in_string && c == '\\' && !at.escaped;
+		at.previous = c;
 	}
+	*position = at;
 }

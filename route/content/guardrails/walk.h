@@ -74,6 +74,10 @@ struct walk {
 	struct text *changes; /* gets a struct json_change for each replacement; may be NULL */
 	/* Set for streams only: completes the piece. False: the piece is not text. */
 	bool (*locate)(struct walk *walk, const struct place *place, struct piece *piece);
+	/* What `takes` remembers of an event. 0: nothing. JSON_NONE: more than one string, which it added to
+	 * `gathered`. */
+	json_ref gathered_value;
+	struct text *gathered;
 };
 
 /* A member of the root, or some elements of it. Its walk depends only on its bytes, its name and the root's `type`. */

@@ -351,6 +351,18 @@ static struct entry *make_room(const struct memo_name *name, struct bucket *buck
 	return chosen;
 }
 
+void memo_prefetch(const struct memo_name *name)
+{
+	enum { LINE_BYTES = 64, LINES = 3 }; /* A bucket fills from its start. */
+	const struct memo *memo = name->memo;
+	const size_t number = memo ? name->hash[0] % memo->bucket_count : 0;
+
+	for (unsigned line = 0; memo && line < LINES; line++)
+		__builtin_prefetch(memo->buckets + number * memo->bucket_bytes + line * LINE_BYTES, 1);
+	if (memo)
+		__builtin_prefetch(&memo->is_used[number]);
+}
+
 /* Returns the size of the part that it appended, or -1 if there is none. */
 static int get_part(const struct memo_name *name, unsigned index, struct packer *value)
 {
@@ -388,27 +400,36 @@ static void put_part(const struct memo_name *name, unsigned index, struct slice 
 	leave(bucket);
 }
 
-struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX])
+bool memo_read(const struct memo_name *name, struct packer *value)
 {
-	struct packer value = packer_over(memory, MEMO_VALUE_BYTES_MAX);
 	unsigned index = 0;
 	int size;
 
 	if (!name->memo)
-		return SLICE_NONE;
+		return false;
 	do
-		size = get_part(name, index++, &value);
-	while (size == (int)name->memo->layout.part_bytes);
-	assert(!value.full);
+		size = get_part(name, index++, value);
+	while (size == (int)name->memo->layout.part_bytes && !value->full);
+	if (value->full)
+		return false;
 	atomic_fetch_add_explicit(&name->memo->lookups[size < 0 ? MEMO_MISS : MEMO_HIT], 1, memory_order_relaxed);
-	return size < 0 ? SLICE_NONE : packed(&value);
+	return size >= 0;
+}
+
+struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX])
+{
+	struct packer value = packer_over(memory, MEMO_VALUE_BYTES_MAX);
+	const bool is_found = memo_read(name, &value);
+
+	assert(!value.full);
+	return is_found ? packed(&value) : SLICE_NONE;
 }
 
 void memo_put(const struct memo_name *name, struct slice value)
 {
 	const size_t part_bytes = name->memo ? name->memo->layout.part_bytes : 0;
 
-	assert(value.data && value.size <= MEMO_VALUE_BYTES_MAX);
+	assert(value.data);
 	for (unsigned index = 0; name->memo && index * part_bytes <= value.size; index++) {
 		struct slice rest = slice_after(value, index * part_bytes);
 

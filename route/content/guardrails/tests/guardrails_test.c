@@ -331,7 +331,8 @@ enum { SEED = 1, STREAMS = 300, DELTAS = 12 };
 static struct slice draw_deltas(struct rand *rand, const char *const forms[static 2])
 {
 	static const char *const texts[] = {"", "a", "a b", "{\\'k\\':", "\\'", "}", "<EMAIL_1>", "<EM", "AIL_1>", "<",
-		"&lt;EMAIL_1", "&gt;", "\\u003cEMAIL_1>", "\\\\", "u003cEMAIL_1>", "\\n", "\\n<EM", "\\\\\\n"};
+		"&lt;EMAIL_1", "&gt;", "\\u003cEMAIL_1>", "\\\\", "u003cEMAIL_1>", "\\n", "\\n<EM", "\\\\\\n",
+		" c@d.example ", " c@d", ".example", " pin:", "42 "};
 	struct text events = arena_text(&arena, 4096);
 
 	for (unsigned i = 0; i < DELTAS; i++) {
@@ -353,7 +354,7 @@ static struct slice restored(
 	struct slice events, bool (*concerns)(const struct guard_editor *editor, struct slice event))
 {
 	struct pii_editor editor;
-	struct event_filter filter = {.editor = &editor.editor, .concerns = concerns};
+	struct event_filter filter = {.editor = &editor.editor, .concerns = concerns, .repeats = concerns};
 
 	personal_restore_init(&editor, &guard);
 	return arena_copy(&arena, event_filter_add(&filter, events));
@@ -362,7 +363,7 @@ static struct slice restored(
 SPEC(events_that_are_not_parsed_are_restored_like_those_that_are)
 {
 	static const char *const forms[][2] = {{CHOICE("'delta':{'content':'$'}"), CALL(0, "$")},
-		{CALL(1, "$"), CALL(0, "$")},
+		{CALL(1, "$"), CALL(0, "$")}, {CALL(0, "$"), CHOICE("'delta':{'content':'$'}")},
 		{"event: e\ndata: {'type':'content_block_delta','index':0,'delta':{'text':'$'}}\n\n",
 			"event: e\ndata: {'type':'content_block_delta','index':1,'delta':{'partial_json':'$'}}\n\n"},
 		{"data: {'type':'response.function_call_arguments.done','sequence_number':#}\n\n",
@@ -377,6 +378,50 @@ SPEC(events_that_are_not_parsed_are_restored_like_those_that_are)
 
 		expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
 		assert_string_equal(restored(events, personal_concerns_restorer).data, restored(events, NULL).data);
+		assert_false(guard_refuses(&guard));
+		close_guard(NULL);
+		open_guard(NULL);
+	}
+}
+
+/* Seals differ in each run, so the result ends with the thought that the next signature would cover. */
+static struct slice screened(struct slice events, bool repeats)
+{
+	struct pii_editor editor;
+	struct event_filter filter = {.editor = &editor.editor, .repeats = repeats};
+	struct text out = {0};
+
+	guard.kinds = NULL;
+	personal_screen_init(&editor, &guard);
+	guard_add(&guard, &out, event_filter_add(&filter, events));
+	guard_add(&guard, &out, guard_counts(&guard));
+	guard_add(&guard, &out, text_slice(&editor.sealer.thinking));
+	guard_add(&guard, &out, text_slice(&editor.sealer.detail));
+	return text_slice(&out);
+}
+
+SPEC(events_that_are_not_parsed_are_screened_like_those_that_are)
+{
+	static const char *const forms[][2] = {{CALL(0, "$"), CHOICE("'delta':{'content':'$'}")},
+		{CHOICE("'delta':{'content':'$'}"), CALL(0, "$")},
+		{CHOICE("'delta':{'content':'$'}"), CHOICE("'delta':{'reasoning_content':'$'}")},
+		{CHOICE("'delta':{'content':'$'}"), CHOICE("'delta':{'content':'$','refusal':'$'}")},
+		{CALL(0, "$"), CHOICE("'delta':{'content':'$'},'note':'c@d.example','logprobs':{'content':[1]}")},
+		{CALL(0, "$"), CHOICE("'delta':{'reasoning_details':[{'type':'reasoning.text','text':'$'}]}")},
+		{CALL(0, "$"), "data: {'choices':[{'delta':{'content':'$'}}],'obfuscation':'$'}\n\n"},
+		{"event: e\ndata: {'type':'content_block_delta','index':1,'delta':{'text':'$'}}\n\n",
+			"event: e\ndata: {'type':'content_block_delta','index':0,'delta':{'thinking':'$'}}\n\n"},
+		{"data: {'type':'response.output_text.done','sequence_number':#}\n\n",
+			"data: {'type':'response.output_text.delta','delta':'$','sequence_number':#}\n\n"}};
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (unsigned i = 0; i < 4 * STREAMS; i++) {
+		struct slice events = draw_deltas(&rand, forms[i % (sizeof(forms) / sizeof(forms[0]))]);
+
+		guard.policy.rules.custom_count = i % 2;
+		assert_string_equal(screened(events, true).data, screened(events, false).data);
 		assert_false(guard_refuses(&guard));
 		close_guard(NULL);
 		open_guard(NULL);
@@ -452,6 +497,7 @@ int main(void)
 		TEST(a_match_across_json_leaves_json), TEST(a_value_is_escaped_for_an_answer_of_json),
 		TEST(choices_and_tool_calls_may_take_turns),
 		TEST(events_that_are_not_parsed_are_restored_like_those_that_are),
+		TEST(events_that_are_not_parsed_are_screened_like_those_that_are),
 		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),
 		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders),
 		TEST(truncated_placeholders_are_gone_and_the_older_ones_stay),

@@ -37,6 +37,7 @@ void guard_watch_answer(struct model_call *call)
 	answer->screened_events.editor = &answer->screen.editor;
 	answer->restored_events.editor = &answer->restorer.editor;
 	answer->restored_events.concerns = personal_concerns_restorer;
+	answer->screened_events.repeats = answer->restored_events.repeats = true;
 	answer->recording.bytes_max = workspace && workspace->store_responses ? CONTENT_BYTES_MAX : 0;
 	call->base.guard->answer = answer;
 }
