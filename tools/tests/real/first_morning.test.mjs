@@ -4,53 +4,16 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { admin, browserSuite } from "../e2e/dashboard/browser.mjs";
-import { ROOT } from "../e2e/docs/pages.mjs";
-import { MASTER_KEY, chat, freePort, post, run, start, startMock } from "../e2e/support/harness.mjs";
+import { MASTER_KEY, chat, post, run, startMock } from "../e2e/support/harness.mjs";
 import { openProjects } from "../e2e/support/http_project.mjs";
 import { followRecipe } from "../e2e/support/issuers.mjs";
-import { REALM, enter, makeRealm, managerOf, startKeycloak, takeSteps, toKeycloak } from "./keycloak.mjs";
+import { ADDRESS, ISSUERS } from "./issuers.mjs";
+import { toKeycloak } from "./keycloak.mjs";
 import { openTerminal } from "./terminal.mjs";
 
-const LOGIN = "newcomer",
-  ADDRESS = `${LOGIN}@example.com`,
-  ANSWER = /The model has answered/,
+const ANSWER = /The model has answered/,
   PROMPT = /ready>/;
 const AGENTS_OWN = ["anthropic/claude-opus-5-6", "openai/gpt-6.3-astra"];
-
-// Each gives its URL, the group of a team, a way through its form, and a way to move the person.
-const ISSUERS = {
-  async Keycloak(world) {
-    const keycloak = await startKeycloak(world.build, world.folder),
-      manage = managerOf(keycloak.base);
-    world.closers.push(keycloak);
-    await makeRealm(manage, { [LOGIN]: ["/web"], colleague: ["/mobile"] });
-    await takeSteps(manage, `${world.base}/ui/`);
-    async function move(team) {
-      const [user] = await manage("GET", `/${REALM}/users?username=${LOGIN}`);
-      for (const { id, name } of await manage("GET", `/${REALM}/groups`))
-        await manage(name === team ? "PUT" : "DELETE", `/${REALM}/users/${user.id}/groups/${id}`);
-    }
-    return {
-      url: `${keycloak.base}/realms/${REALM}`,
-      groupOf: (team) => `/${team}`,
-      enter: (tab) => enter(tab, LOGIN),
-      move,
-    };
-  },
-
-  async demo(world) {
-    const port = await freePort(),
-      { child } = await start(`${ROOT}/tools/dist/demo/issuer.py`, [String(port)], { ready: /listening/ });
-    let group = "web";
-    world.closers.push({ close: () => child.kill() });
-    async function fillIn(tab) {
-      await tab.fill({ Address: ADDRESS, Group: [group] });
-      await tab.page.screenshot({ path: `${world.build}/screenshots/morning-demo-issuer.png` });
-      await tab.click("Sign in");
-    }
-    return { url: `http://127.0.0.1:${port}`, groupOf: (team) => team, enter: fillIn, move: (team) => (group = team) };
-  },
-};
 
 // The developer has used both agents before, in other ways.
 const ownFiles = (home) => ({
@@ -188,6 +151,9 @@ const tests = {
       ["/status", /Monthly limit:.* 9\d% left/],
     ]);
     await assertServed(world, "web");
+    await inTerminal(world, "4-opencode", [
+      ["opencode run Hello; echo ended $?", /claude-opus-5-6/, ANSWER, /ended 0/],
+    ]);
 
     await tab.click("Close");
     await tab.click("Renew");

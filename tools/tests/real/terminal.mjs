@@ -24,7 +24,9 @@ export function openTerminal(build, home, shell) {
     async shows(pattern) {
       for (const endMs = Date.now() + PATIENCE_MS; !pattern.test(screen()); await sleep(POLL_MS))
         assert.ok(Date.now() < endMs, `the terminal does not show ${pattern}:\n${screen()}`);
+      return pattern.exec(screen());
     },
+    screen,
     press: (key) => tmux(["send-keys", key]),
     keep: (name) => fs.writeFileSync(`${build}/screenshots/${name}.txt`, screen()),
     close: () => tmux(["kill-server"]),

@@ -37,10 +37,11 @@ function Question({ path, asker, name, ...teams }: Teams & { path: string; asker
             .filter(Boolean)
             .join(" · "),
           "It asked from": asker.address,
-          "It gets a key of": name,
-          Team: chosen,
         }}
       />
+      <p>
+        It gets a key of <strong>{name}</strong>. Its team: <strong>{chosen}</strong>.
+      </p>
       {field}
       {!asker.same_address && <Notice tone="warn">That is not the address of this browser.</Notice>}
       {asker.replaces && <Notice tone="warn">You are at your limit, so this revokes your key {asker.replaces}.</Notice>}

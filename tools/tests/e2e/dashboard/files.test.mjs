@@ -7,7 +7,7 @@ import http from "node:http";
 import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { problems } from "../../../dashboard/checks.mjs";
-import { modelFor, setupBlock } from "../../../dashboard/src/lib/agents.ts";
+import { modelFor, setupBlock, setupFiles } from "../../../dashboard/src/lib/agents.ts";
 import { monthEndUsd, runsOutMs } from "../../../dashboard/src/lib/forecast.ts";
 import { DAY_MS, duration, roundedUsd } from "../../../dashboard/src/lib/format.ts";
 import { MANUAL, manualOf } from "../../../dashboard/src/lib/manual.ts";
@@ -48,6 +48,13 @@ const tests = {
       "o/gpt-6.3-astra",
     ]);
     assert.deepEqual(chosen(["qwen3.5"]), ["qwen3.5", "qwen3.5"]);
+  },
+
+  "Codex is told the context window of a model that is set for it"() {
+    const codex = (id, tokens) => setupFiles("http://a", "gw_user_a", [id], { [id]: tokens })[".codex/config.toml"];
+    assert.match(codex("claude-haiku-4-5", 200000), /^model = "claude-haiku-4-5"\nmodel_context_window = 200000$/m);
+    assert.doesNotMatch(codex("qwen3.5") + codex("gpt-6.3-astra", 1050000), /window/);
+    assert.match(setupBlock("http://a", "gw_user_a", ["m"], { m: 8000 }), /^model_context_window = 8000$/m);
   },
 
   async "a model's name stays text in the block that a developer pastes"() {
