@@ -18,7 +18,7 @@ static struct slice lower_case(const char *user, char memory[static PERSON_NAME_
 {
 	size_t size = 0;
 
-	for (; user[size] && size < PERSON_NAME_BYTES; size++)
+	for (; size < PERSON_NAME_BYTES && user[size]; size++)
 		memory[size] = (char)tolower((unsigned char)user[size]);
 	return slice_of(memory, size);
 }

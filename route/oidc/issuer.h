@@ -33,7 +33,7 @@ struct signature_check {
 	struct issuer *issuer;
 	struct jwt jwt;
 	const char *user; /* for `signed_in`; NULL: the issuer has no use for that */
-	bool suspect; /* its sender's address has just sent several forged tokens */
+	bool suspect;     /* its sender's address has just sent several forged tokens */
 	/* The reply. */
 	enum token_fault fault;
 	uint64_t generation; /* of the keys that decided */

@@ -46,16 +46,17 @@ enum standing { STANDING_UNKNOWN, STANDING_DELETED, STANDING_ACTIVE, STANDING_IN
 static enum standing standing_in(const struct scim_index *index, char list, struct slice person)
 {
 	enum standing highest = STANDING_UNKNOWN;
-	const struct scim_user_settings *user = NULL;
 	const struct trie_entry *entry;
+	const char *after = NULL;
 	LOCAL_TEXT(key, KEY_BYTES);
 
 	text_char(&key, list);
 	print_person(index, person, &key);
-	while ((entry = next_in_list(index, key, user ? user->id : NULL))) {
+	while ((entry = next_in_list(index, key, after))) {
+		const struct scim_user_settings *user = entry->value;
 		enum standing standing;
 
-		user = entry->value;
+		after = user->id;
 		standing = user->deleted ? STANDING_DELETED : user->active ? STANDING_ACTIVE : STANDING_INACTIVE;
 		highest = standing > highest ? standing : highest;
 	}
