@@ -193,7 +193,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	print_store(gateway, text);
 	if (CONFIG(MCP_GATEWAY) && gateway->mcp_registry)
 		mcp_registry_print_metrics(gateway->mcp_registry, text);
-	weekly_print_metrics(gateway->services.weekly, text);
+	weekly_print_metrics(gateway->services.admin.weekly, text);
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_metrics_print(gateway->services.cluster, text);
 	sinks_print_metrics(gateway->services.sinks, request->settings, text);

@@ -173,7 +173,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	int rc;
 
 	if (watch_open(&gateway->watch, &watch) < 0 ||
-		(node->options.runs_weekly && weekly_open(&gateway->services.weekly, gateway->services.store,
+		(node->options.runs_weekly && weekly_open(&gateway->services.admin.weekly, gateway->services.store,
 						      gateway->log, gateway->services.cluster != NULL) < 0))
 		return fail_why(-EIO, why, why_bytes, "the store cannot be read");
 	/* The tenancy's thread sweeps the accounts from its first tick on. */
@@ -347,7 +347,7 @@ void node_stop(struct node *node)
 		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)
 		tenancy_stop(node->gateway.services.tenancy);
-	weekly_stop(node->gateway.services.weekly);
+	weekly_stop(node->gateway.services.admin.weekly);
 	if (CONFIG(CLUSTER) && node->gateway.services.cluster)
 		cluster_stop(node->gateway.services.cluster);
 	if (node->gateway.resolver)
@@ -372,7 +372,7 @@ void node_close(struct node *node)
 			shard_close(&own->shard);
 	}
 	offload_close(&node->gateway.services.offload);
-	free(node->gateway.services.openapi);
+	free(node->gateway.services.admin.openapi);
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_close(node->gateway.services.semantic);
 	if (CONFIG(MCP_GATEWAY)) {
@@ -387,7 +387,7 @@ void node_close(struct node *node)
 	exporter_close(node->gateway.exporter);
 	telemetry_close(node->gateway.services.telemetry);
 	watch_close(node->gateway.watch);
-	weekly_close(node->gateway.services.weekly);
+	weekly_close(node->gateway.services.admin.weekly);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);
 	renewals_close(node->gateway.renewals);

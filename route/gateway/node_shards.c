@@ -128,8 +128,8 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 		tell_alerts(gateway, shard, snapshot_of(current));
 	if (CONFIG(MCP_GATEWAY))
 		accounts_tick(gateway->services.accounts, shard, snapshot_of(current));
-	if (gateway->services.weekly)
-		weekly_tick(gateway->services.weekly, shard, snapshot_of(current));
+	if (gateway->services.admin.weekly)
+		weekly_tick(gateway->services.admin.weekly, shard, snapshot_of(current));
 }
 
 const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,

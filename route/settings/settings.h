@@ -119,8 +119,8 @@ struct settings {
 	struct {
 		char *public_url;   /* NULL: each request's Host decides */
 		char *refusal_note; /* ends the message of each 402; NULL: none */
+		struct agent_settings agents;
 	} for_people;
-	struct agent_settings agents;
 	struct {
 		enum log_level level;
 		enum log_format format;

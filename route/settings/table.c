@@ -330,7 +330,7 @@ static const struct schema_field root_fields[] = {
 	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note,
 		"1 to 256 printable characters", NULL, "Ends the message of each 402, to say whom to ask."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
-	ROW_AGENTS(struct settings, "What coding agents fetch after they have signed in."),
+	ROW_AGENTS(struct settings, for_people.agents, "What coding agents fetch after they have signed in."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
 	{.name = "guardrails",

@@ -467,7 +467,7 @@ static const struct schema_field team_fields[] = {
 		.offset = offsetof(struct team_settings, alerts),
 		.object = &alert_webhook_schema,
 		.meaning = "[Alerts](budgets.md#alerts) about the team, its keys and its people."},
-	ROW_AGENTS(struct team_settings, "Is laid over the top-level `agents`. Only an owner may change it."),
+	ROW_AGENTS(struct team_settings, agents, "Is laid over the top-level `agents`. Only an owner may change it."),
 	ROW_TAGS(struct team_settings),
 	ROW_GUARDRAILS(struct team_settings, "Its guardrails, on top of its workspace's."),
 	ROW_PREFERENCES(struct team_settings, "Overrides its workspace's routing preferences."),

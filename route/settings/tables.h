@@ -149,9 +149,9 @@ extern const struct schema alert_webhook_schema;
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \
 	}
-#define ROW_AGENTS(s, says)                                                                                            \
+#define ROW_AGENTS(s, m, says)                                                                                         \
 	{                                                                                                              \
-		.name = "agents", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, agents),             \
+		.name = "agents", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, m),                  \
 		.object = &agents_schema, .finish = finish_agents, .meaning = (says)                                   \
 	}
 extern const struct schema agents_schema;

@@ -1,12 +1,15 @@
-/* Who may call and how much, as plain structs: limits, budgets, workspaces, teams, keys, tokens and connections. */
+/* Who may call and how much, as plain structs: limits, budgets, workspaces, teams and keys. */
 #ifndef ROUTE_TYPES_TENANT_H
 #define ROUTE_TYPES_TENANT_H
 
 #include "core/config_values.h"
 #include "core/slice.h"
+#include "route/types/admin.h"
 #include "route/types/budget_window.h"
 #include "route/types/cache.h"
+#include "route/types/connection.h"
 #include "route/types/guardrails.h"
+#include "route/types/personal_key.h"
 #include "route/types/preferences.h"
 #include "route/types/prompt_cache.h"
 #include "route/types/runs.h"
@@ -224,54 +227,5 @@ static inline uint32_t key_granted_weight(const struct key_settings *key)
 
 	return weight > 0 ? (uint32_t)weight : 0;
 }
-
-enum admin_role { ROLE_VIEWER, ROLE_BILLING, ROLE_DEVELOPER, ROLE_ADMIN, ROLE_OWNER, ROLE_COUNT };
-
-enum { ADMIN_BOUNDS_MAX = 64 };
-
-/* The teams, or else the workspaces, to which an admin is bound. Both lists are empty for an admin without bounds. */
-struct admin_bounds {
-	struct strings teams, workspaces;
-	struct strings births; /* of a token: for each id, the bounds_birth_ns() of what it named, as a decimal */
-};
-
-static inline const struct strings *admin_bounds_ids(const struct admin_bounds *bounds)
-{
-	return bounds->teams.count ? &bounds->teams : &bounds->workspaces;
-}
-
-struct admin_token_settings {
-	char *name;
-	enum admin_role role;
-	struct admin_bounds bounds;
-	struct strings allow_ips;
-	uint64_t expires_at_ns; /* wall; 0: never */
-	char id[4 + 26 + 1];    /* tok_ + ULID */
-	uint8_t secret_sha256[32];
-};
-
-enum { PERSON_DIGEST_BYTES = 64 + 1 };
-
-/* A key that a person made for themselves. It has no settings for calls: the key that the rules give them has those. */
-struct personal_key_settings {
-	char *name, *user;
-	char *key_id, *workspace, *team;  /* of the rule's key, when this one was made */
-	uint64_t expires_at_ns;           /* wall */
-	bool team_chosen;                 /* Its maker named `team`, so the first matching rule does not decide. */
-	bool device_flow;                 /* An agent's sign-in made it, so a later one may replace it. */
-	char *claims;                     /* JSON: see route/oidc/key_claims.h */
-	char id[3 + 26 + 1];              /* pk_ + ULID */
-	char person[PERSON_DIGEST_BYTES]; /* of `user`, which is too long to name a group of the index */
-};
-
-/* A workspace's own credential at a provider. */
-struct connection_settings {
-	char *name, *workspace, *provider, *api_key;
-	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
-	char *api_version;                                                /* azure; NULL: the provider's */
-	char *sealed; /* the encrypted secrets, as stored: see route/control/tenancy/connection.h */
-	bool disabled;
-	char id[5 + 26 + 1]; /* conn_ + ULID */
-};
 
 #endif

@@ -50,7 +50,7 @@ static struct review review_of(const struct report *report, struct slice wanted)
 		.wanted = wanted,
 		.store = report->services->store,
 		.cancelled = &report->cancelled,
-		.shelf = weekly_shelf(report->services->weekly)};
+		.shelf = weekly_shelf(report->services->admin.weekly)};
 }
 
 /* ---- the list ---- */
@@ -61,7 +61,7 @@ static int list(struct report *report)
 	int err = review_run(&review);
 
 	if (!err) {
-		weekly_set_counts(report->services->weekly, review.open_counts);
+		weekly_set_counts(report->services->admin.weekly, review.open_counts);
 		err = review_print(&review, container_of(report, struct listing, report)->status, &report->json);
 	}
 	review_fini(&review);
@@ -383,9 +383,9 @@ static void end_turn(struct request *request)
 	const struct decision *decision = request_handler(request, HANDLER_RECOMMENDATION_DECISION);
 
 	if (request->status == 200 && decision->verb != VERB_CHECK)
-		weekly_count_decision(request->worker->services->weekly,
+		weekly_count_decision(request->worker->services->admin.weekly,
 			recommendation_rules[decision->found.kind]->type, decision->undoing);
-	request->worker->services->deciding = false;
+	request->worker->services->admin.deciding = false;
 }
 
 /* Decisions run one at a time, so each sees the previous one. A request is held until its decision is stored. */
@@ -397,7 +397,7 @@ static void take_turn(struct timer *retry)
 
 	if (request->gone) {
 		request_release(request);
-	} else if (atomic_exchange(&request->worker->services->deciding, true)) {
+	} else if (atomic_exchange(&request->worker->services->admin.deciding, true)) {
 		timer_arm(request_timers(request), retry, request_now_ns(request) + RETRY_NS);
 	} else {
 		request->events = &events;

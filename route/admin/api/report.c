@@ -40,7 +40,7 @@ static void on_reply(struct letter *message)
 
 	assert_on_shard(report->request->worker->shard);
 	timer_disarm(request_timers(report->request), &report->timer);
-	report->services->report_count--;
+	report->services->admin.report_count--;
 	if (!report->request->gone)
 		answer(report);
 	free(report->json.data);
@@ -97,8 +97,8 @@ void report_start(struct report *report)
 	struct request *request = report->request;
 	struct services *services = request->worker->services;
 
-	if (services->report_count++ >= REPORTS_MAX) {
-		services->report_count--;
+	if (services->admin.report_count++ >= REPORTS_MAX) {
+		services->admin.report_count--;
 		request_refuse_overloaded(
 			request, SLICE("busy"), SLICE("Four reports are under way. Try again in a moment."));
 		return;

@@ -111,7 +111,7 @@ static void print_status(const struct request *request, struct text *text)
 	print_failing_sinks(services->sinks, &settings->telemetry, text);
 	settings_from_print(request->snapshot, text);
 	print_store(services, text);
-	weekly_print_status(services->weekly, text);
+	weekly_print_status(services->admin.weekly, text);
 }
 
 struct dead_references {

@@ -8,7 +8,7 @@ typedef const struct route *const *const route_rooms[]; /* each module's route t
 
 char *openapi_document(route_rooms rooms); /* The caller frees the result. NULL if out of memory. */
 
-/* The first request builds the document on an offload thread, and services->openapi caches it. */
+/* The first request builds the document on an offload thread, and services->admin.openapi caches it. */
 void openapi_answer(struct request *request, route_rooms rooms);
 
 #endif

@@ -14,7 +14,7 @@ struct making {
 
 static void answer(struct request *request)
 {
-	const char *document = atomic_load(&request->worker->services->openapi);
+	const char *document = atomic_load(&request->worker->services->admin.openapi);
 
 	if (document)
 		request_answer(request, 200, MEDIA_JSON, slice_of_string(document));
@@ -25,9 +25,10 @@ static void answer(struct request *request)
 static void make(struct offload_job *job)
 {
 	struct making *making = container_of(job, struct making, job);
-	char *none = NULL, *made = atomic_load(&making->services->openapi) ? NULL : openapi_document(making->rooms);
+	char *none = NULL,
+	     *made = atomic_load(&making->services->admin.openapi) ? NULL : openapi_document(making->rooms);
 
-	if (!atomic_compare_exchange_strong(&making->services->openapi, &none, made))
+	if (!atomic_compare_exchange_strong(&making->services->admin.openapi, &none, made))
 		free(made);
 }
 
@@ -43,7 +44,8 @@ static void on_made(struct offload_job *job)
 void openapi_answer(struct request *request, route_rooms rooms)
 {
 	struct services *services = request->worker->services;
-	struct making *making = atomic_load(&services->openapi) ? NULL : arena_alloc(&request->arena, sizeof(*making));
+	struct making *making =
+		atomic_load(&services->admin.openapi) ? NULL : arena_alloc(&request->arena, sizeof(*making));
 
 	if (!making) {
 		answer(request);

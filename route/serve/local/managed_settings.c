@@ -154,7 +154,7 @@ static void answer(struct request *request, struct slice settings, const uint8_t
 
 static void page_settings(struct request *request)
 {
-	const char *id = request->key->team, *company = request->settings->agents.claude_code;
+	const char *id = request->key->team, *company = request->settings->for_people.agents.claude_code;
 	const struct team_settings *team =
 		id ? tenant_index_item(request->snapshot->keys, TENANT_TEAM, slice_of_string(id)) : NULL;
 	const char *own = team ? team->agents.claude_code : NULL;

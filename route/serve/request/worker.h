@@ -52,7 +52,6 @@ struct services {
 	struct residency *residency;
 	struct sinks *sinks;
 	struct accounts *accounts;         /* NULL without CONFIG_MCP_GATEWAY */
-	struct weekly *weekly;             /* of recommendations */
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
 	struct cache_versions *cache_versions;
@@ -70,9 +69,12 @@ struct services {
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_bool has_objects;               /* this node or another has stored a file or a batch at a provider */
 	atomic_uint shards_starting;
-	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
-	atomic_uint report_count;                              /* route/admin/api/report.h */
-	atomic_bool deciding;                                  /* on a recommendation */
+	struct {
+		struct weekly *weekly;    /* of recommendations */
+		atomic_bool deciding;     /* on one of them */
+		_Atomic(char *) openapi;  /* NULL: nobody has asked for it yet */
+		atomic_uint report_count; /* route/admin/api/report.h */
+	} admin;
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
 	_Atomic uint32_t unpriced_models[SETTINGS_MODELS_MAX]; /* unpriced.h */
 };
