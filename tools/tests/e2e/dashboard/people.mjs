@@ -118,6 +118,23 @@ export const people = {
     );
   },
 
+  async "a model is granted to one person, who keeps their other model budgets"(tab, world) {
+    await firmOf(world);
+    const [noa, path] = [await tokenOf(world, "Noa", "billing"), "people/id%2FNoa?workspace=firm"];
+    const models = [
+      { match: "north/*", monthly_usd: 0 },
+      { match: "south/*", weekly_usd: 2 },
+    ];
+    await admin(world, "PATCH", path, { budget: { models } });
+    assert.deepEqual(await statuses(world, noa), [402]);
+    await tab.open("person?workspace=firm&user=id%2FNoa");
+    await tab.click("Raise", tab.card("Their budget").getByRole("row").filter({ hasText: "north/*" }));
+    await tab.submit({ "New limit (USD)": "1" }, "Save");
+    assert.deepEqual(await statuses(world, noa), [200]);
+    const { budget } = await admin(world, "GET", path);
+    assert.deepEqual(budget.models.map(({ match }) => match).sort(), ["north/*", "south/*"]);
+  },
+
   async "a team gets a default and models, a person their own budget, and the statement a row for them"(tab, world) {
     await firmOf(world);
     const ida = await tokenOf(world, "Ida", "billing");
