@@ -2,6 +2,9 @@
 
 All get the same load. Neither side has TLS, because TensorZero's listener has none. The other gateways have no database,
 so they record nothing. They get an empty environment, so they find no real provider's key.
+
+Peers come from packages. Kong, Envoy AI Gateway and agentgateway have none in Debian 12 or conda-forge, and Bifrost's
+only downloads its program. Portkey 1.15.2 listens on every interface, and streams only with a downgraded dependency.
 """
 
 import ctypes.util

@@ -4,6 +4,9 @@
  *   id: u32, the hour in which the batches were created; their key's id
  *   value: marks. The last 8 bytes of a job's id say that it is booked. Inverted, they say that the node had the job
  *          when it joined. With only the lowest bit inverted, they say that its booking has begun.
+ *
+ * A restored node books its backup's unfinished batches if it has the old node's name, or once that node is declared
+ * lost. It first asks every member that is not lost or replaced, and skips a batch that any node has begun to book.
  */
 #include "route/cluster/bookings.h"
 

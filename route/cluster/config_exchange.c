@@ -1,4 +1,11 @@
-/* See config_exchange.h. The control thread and the cluster's share the struct under its mutex. No shard takes that. */
+/*
+ * See config_exchange.h. The control thread and the cluster's share the struct under its mutex. No shard takes that.
+ *
+ * Configurations are compared with defaults and variables filled in. Layout, order, secrets and the models that a
+ * wildcard finds do not count. Nodes of two releases are compared only if both offer the same settings for providers,
+ * models and prices. A version that no other member has fetched is unavailable while its node is down. With voters, an
+ * acknowledged change is undone only if two begin at the same moment, and a node is cut off or slow just then.
+ */
 #include "route/cluster/config_exchange.h"
 
 #include "core/text.h"

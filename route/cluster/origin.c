@@ -1,3 +1,10 @@
+/*
+ * A backup from before the cluster does not say which node it came from, so the restored node looks for the member with
+ * the same receipts. Until it has the members' records, it is not ready and has no `restored_from`.
+ * After a start from a disk snapshot, what the node spent since that snapshot still counts. If it was a voter, a
+ * confirmed change of the shared configuration can be undone. If the snapshot is from before it joined, and no member
+ * answers, it founds a second cluster.
+ */
 #include "route/cluster/origin.h"
 
 #include "route/cluster/internal.h"

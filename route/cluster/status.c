@@ -1,3 +1,15 @@
+/*
+ * The document of GET /admin/cluster. A node's `id` is random, and belongs to its data directory.
+ * - `draining` and `stopped` say that a member has begun or finished a clean stop. A node that has `left` is no longer
+ *   waited for, and rejoins if it is started again.
+ * - A `bridge` carries records between its region and the others, in clusters of over 16 live members.
+ * - `heads` has, for each member, the write up to which this node has all its records (`have`), and their `hash`. Two
+ *   nodes that show the same values have the same records.
+ * - `objects` counts the replicated objects that this node has yet to apply (`pending`), lacks the secret of
+ *   (`without_secret`), or cannot parse (`unreadable`).
+ * - `alarms` names all that were raised since the start. In `past_alarms`, `ended_at` is null for clone, clock, future,
+ *   diverged and full, whose end the gateway cannot tell.
+ */
 #include "route/cluster/status.h"
 
 #include "route/cluster/identity_region.h"

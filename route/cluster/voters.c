@@ -1,4 +1,12 @@
-/* Hosts route/cluster/majority, carries an operator's changes to it, and shows what it decides. */
+/*
+ * Hosts route/cluster/majority, carries an operator's changes to it, and shows what it decides.
+ *
+ * If a live and a dead node share a name, add-voter means the live one and remove-voter the dead one, even after the
+ * live one has taken over the vote. The first add-voter makes the nodes of `join` voters too, and after the last
+ * voter's removal they are taken from `join` again.
+ * A node that returns under a new id asks to be added, and then to remove the old id. If the old id is already removed,
+ * it asks only while there are fewer than three voters. A node that an operator has removed does not ask again.
+ */
 #include "core/clock_boot.h"
 #include "core/json_write.h"
 #include "route/cluster/internal.h"

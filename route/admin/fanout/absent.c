@@ -1,6 +1,10 @@
 /*
  * The nodes that do not answer, or are no members any more. Their daily totals join a sum of spend as one more source.
  * In any query over calls, the totals also tell which of those nodes had a share that the response lacks.
+ *
+ * A node that was idle when it was cut off, and served afterwards, is not named: the others believe that they have all
+ * its totals. Totals other than those by day, workspace and team do not say whose spend they are, so a team's admin
+ * cannot use them. A workspace's admin can also sum by user and tag.
  */
 #include "route/admin/api/receipt_query.h"
 #include "route/admin/fanout/internal.h"

@@ -1,4 +1,10 @@
-/* Pulls the members' responses, no faster than the merge consumes them, and responds to the client. */
+/*
+ * Pulls the members' responses, no faster than the merge consumes them, and responds to the client.
+ *
+ * Each member applies the caller's permissions, and logs its part under the request's id. Lists come newest first, and
+ * a cursor works at any node. Rows and buckets are added exactly; in JSON, over 64 MiB of them get range_too_large. A
+ * live stream includes a member that was absent at its start only from when the client resumes.
+ */
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"

@@ -1,4 +1,11 @@
-/* A node's life, its messages, and the arithmetic that both of its roles use. */
+/*
+ * A node's life, its messages, and the arithmetic that both of its roles use.
+ *
+ * cluster.home or its successor counts the limits of providers' credentials. A call that takes more than a sixteenth of
+ * a limit makes the home wait for a majority of the voters. After the home's stop, upgrade or move, the first call
+ * waits up to twice lease_wait_ms. Once the home is dead or given up, limits_cut_off decides at once, and a 429 says
+ * that the node is cut off.
+ */
 #include "route/metering/cluster_limits/node_internal.h"
 
 #include "core/array.h"

@@ -1,4 +1,11 @@
-/* An operator moves homes, declares a node lost, or forfeits its rights: see homes.h. */
+/*
+ * An operator moves homes, declares a node lost, or forfeits its rights: see homes.h.
+ *
+ * `lost` gets 400 while its node counts as up. Without a workspace, that node's stored content counts as gone until it
+ * is heard again. With fewer than three voters, `lost` also frees a workspace whose new home died before it took over.
+ * With a time zone, a freeze covers every date that has begun anywhere, so from 10:00 UTC on it includes the next day.
+ * A forfeited node that returns with its disk may count against its runs again.
+ */
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 

@@ -1,4 +1,12 @@
-/* `rights` in GET /admin/cluster, the problems of homes, and the escrow's metrics. */
+/*
+ * `rights` in GET /admin/cluster, the problems of homes, and the escrow's metrics.
+ *
+ * The sums add up all budgets in their current windows, so a call under two budgets counts twice. `held_usd` is this
+ * node's unspent leases, and `held_elsewhere_usd` what the others last reported, lost nodes included. `lent_usd`
+ * includes leases that were returned since, and `unaccounted_usd` what was released since. `generation` rises when the
+ * home changes. The state is `unclaimed` before there is a home, `unreachable` while the acting one is down or unknown,
+ * and `no_majority` at a home that reaches no majority of the voters.
+ */
 #include "core/json_write.h"
 #include "core/metrics_print.h"
 #include "route/cluster/problems.h"

@@ -1,4 +1,10 @@
-/* The client's end of a tunnel. Bytes only pass through memory, and are never stored. */
+/*
+ * The client's end of a tunnel. Bytes only pass through memory, and are never stored.
+ *
+ * A stream's events reach the client in groups, one for each round trip between the two nodes. The node outside the
+ * region refuses a revoked or disabled key itself, with an audit record and no receipt. It answers POST
+ * /admin/cache/semantic/matches with 403.
+ */
 #include "route/serve/residency/residency.h"
 
 #include "proto/http/parser.h"

@@ -2,6 +2,21 @@
  * The editor under cluster.shared_config. Its text is the file's own sections and then the shared ones. A change of the
  * former goes to the file. A change of the latter, or of the prices, becomes a new shared version: as with the file,
  * that is first made current and then stored. Only then do the other nodes hear of it, and apply it in the same way.
+ *
+ * - The `version` of GET /admin/config covers only the shared sections, so it is the same at every node, as are the ids
+ *   in the history and the placeholders of shared secrets. At a node without a file, `keys` is one of its own sections.
+ * - Shared sections lose their comments and layout if the file is JSON, has an indented top level, or uses one anchor
+ *   in sections of both kinds.
+ * - A change waits up to 5 s for the live members. With voters, it gets 503 config_unconfirmed if no majority answers
+ *   in 5 s, and another 503 if none has applied it after 10 s. It is then in force here, and may spread or be undone.
+ * - A node that is behind a live member refuses changes with 409 config_changed.
+ * - Restoring a version changes neither a node's own sections nor the price update. A new TOLLGATE_KEK encrypts the
+ *   present version again, while the history stays under the old key.
+ * - Publishing also reloads the node's own sections, keeps the price update, and is audited as configuration.publish. A
+ *   file that would undo parts which the admin API has changed gets 400 with a line for each, unless the request has
+ *   the present `version`. A node without shared_config, a file or shared sections answers 409 cannot_edit.
+ * - The warning of an ignored edit ends when the edit is undone, published, made through the admin API, or its sections
+ *   are removed from the file.
  */
 #include "tools/tollgate/editor/edit.h"
 

@@ -10,6 +10,11 @@
  *   c       the sealed secrets            the time in ns; it has no value
  *   l       see shared_retention.h        the time in ms; it has no value
  *   r       the whole row                 the time in ms; of an override that revokes, the highest
+ *
+ * So a person's first settings from two nodes merge by field. If two nodes revoke a declared key to which their files
+ * give different secrets, both stay revoked. If two teams of one name were made in different workspaces, the winner's
+ * limits do not apply to the other workspace's keys. A change replaces all that its node has seen, whatever the clocks
+ * say. An object that names a plan, model or provider which a node's file lacks behaves there as after its removal.
  */
 #include "route/control/tenancy/replication/object_row.h"
 

@@ -1,6 +1,10 @@
 /*
  * Requests for single objects: the key of an unknown secret, and a connection or a project with its secret. That is
  * in no record. It travels only here, over TLS, and each node encrypts it with its own key.
+ *
+ * If a fetch fails, the node confirms the rest of the change and retries every second. Meanwhile it uses the old
+ * secret, or does not serve the connection, server or route if it has none. Header values can go missing, and must be
+ * set again, if one node changes a URL while another changes the same list.
  */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
