@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { admin, browserSuite } from "../e2e/dashboard/browser.mjs";
-import { blocks, read } from "../e2e/docs/pages.mjs";
+import { read } from "../e2e/docs/pages.mjs";
 import { eventually, startMock } from "../e2e/support/harness.mjs";
 import { openProjects } from "../e2e/support/http_project.mjs";
 import { followRecipe } from "../e2e/support/issuers.mjs";
@@ -48,7 +48,7 @@ function furnish(home) {
 
 // Claude Code reads this setting only below /etc. The mount is the tests' own, since `run` gives them a namespace for it.
 function manage({ home, base, closers }) {
-  const { text } = blocks(read("docs/rollout.md")).find((block) => block.text.includes("forceLoginMethod"));
+  const [text] = read("docs/rollout.md").match(/\{ "forceLoginMethod".*?\}/);
   write(`${home}/etc/claude-code/managed-settings.json`, text.replace("https://gateway.example.com", base));
   assert.ok(process.ppid <= 1, "start these tests with tools/tests/real/run");
   execFileSync("mount", ["-t", "overlay", "overlay", "-o", `ro,lowerdir=${home}/etc:/etc`, "/etc"]);

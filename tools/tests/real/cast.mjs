@@ -17,6 +17,7 @@ function withOtherModels(text) {
   const settings = JSON.parse(text),
     { options } = settings.provider.anthropic,
     models = Object.fromEntries(Object.keys(PRICES).map((id) => [id, {}]));
+  settings.provider.anthropic.whitelist = Object.keys(PRICES); // or a smaller model writes the title
   settings.provider.tollgate = { npm: "@ai-sdk/anthropic", options, models };
   settings.provider["tollgate-chat"] = { npm: "@ai-sdk/openai-compatible", options, models };
   return JSON.stringify(settings);

@@ -339,7 +339,14 @@ function Overview() {
 function AgentSignIn() {
   const { data, error } = useGet<Holder>("/v1/me");
   const code = param("user_code");
-  if (!data) return <Failure error={error} />;
+  if (!data)
+    return (
+      <div class="card stack sign-in" aria-busy={!error}>
+        <Page title="Sign in your agent">
+          <Failure error={error} />
+        </Page>
+      </div>
+    );
   return <DeviceCode key={code} code={code} name={data.user?.name ?? ""} team={data.key.team} teams={data.teams} />;
 }
 

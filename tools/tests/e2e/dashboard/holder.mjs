@@ -37,27 +37,6 @@ async function show(tab, name) {
   await tab.submit({ "Virtual key": secretOf(name) }, "Show");
 }
 
-// What the agent says of itself stays text, and its code waits for a click.
-async function confirmAgent(tab, world) {
-  const agent = "<b>agent</b>",
-    form = async (path, fields) => {
-      const headers = { "user-agent": agent, connection: "close" };
-      return (
-        await fetch(`${world.base}/oauth/${path}`, { method: "POST", headers, body: new URLSearchParams(fields) })
-      ).json();
-    };
-  const { user_code, device_code } = await form("device_authorization", {}),
-    poll = () => form("token", { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code });
-  await tab.open("me?user_code=", null);
-  await tab.submit({ "The code that your agent shows": user_code }, "Continue");
-  await tab.sees(agent);
-  await tab.inspect("me-device-code");
-  assert.equal((await poll()).error, "authorization_pending");
-  await tab.click("Confirm");
-  await callAs(world, { key: (await poll()).access_token });
-  await tab.open("me", null);
-}
-
 const tests = {
   async "a key shows its own spend, budgets, calls and models, from the routes that are tested for it"(tab, world) {
     const asked = new Set(),
@@ -191,10 +170,31 @@ const tests = {
     const { env } = JSON.parse(await tab.top.locator("pre").first().textContent());
     await callAs(world, { key: env.ANTHROPIC_AUTH_TOKEN });
     await tab.click("Close");
-    await confirmAgent(tab, world);
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByRole("button", { name: "Leave" }).click();
     await tab.field("Virtual key").waitFor();
+  },
+
+  async "an agent's code outlasts the sign-in and waits for a click, and its name stays text"(tab, world) {
+    const agent = "<b>agent</b>",
+      headers = { "user-agent": agent, connection: "close" };
+    const form = async (path, fields) =>
+      (
+        await fetch(`${world.base}/oauth/${path}`, { method: "POST", headers, body: new URLSearchParams(fields) })
+      ).json();
+    const { user_code, device_code } = await form("device_authorization", {}),
+      poll = () => form("token", { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code });
+    tab.expectFailure("404.*/admin/me");
+    await eventually(async () => (await admin(world, "GET", "issuers")).data[0].token_endpoint, "discovery");
+    await tab.open(`me?user_code=${user_code}`, null);
+    await tab.page.getByRole("button", { name: /^Sign in with/ }).click();
+    await tab.page.locator("input[name=login]").fill("bob");
+    await tab.page.getByRole("button", { name: "Enter" }).click();
+    await tab.sees(agent);
+    await tab.inspect("me-device-code");
+    assert.equal((await poll()).error, "authorization_pending");
+    await tab.click("Confirm");
+    await callAs(world, { key: (await poll()).access_token });
   },
 };
 
