@@ -21,7 +21,7 @@ export async function command(world, ...words) {
     TOLLGATE_URL: world.base,
     TOLLGATE_MASTER_KEY: MASTER_KEY,
   });
-  assert.equal(done.code, 0, done.stderr);
+  assert.equal(done.code, 0, done.stderr + done.stdout.slice(-500));
   return done;
 }
 

@@ -26,7 +26,7 @@ async function people({ build, size }) {
 }
 people.isShared = true;
 
-async function signInByDevice(world, key) {
+async function signInByDevice(world, { key }) {
   const headers = { "content-type": "application/x-www-form-urlencoded" };
   const post = async (path, fields) =>
     (await ask(world, "POST", `/oauth/${path}`, { key: null, headers, body: `${new URLSearchParams(fields)}` })).json;
@@ -36,10 +36,16 @@ async function signInByDevice(world, key) {
   await post("revoke", { token: granted.access_token });
 }
 
+// A person may manage their keys only so often.
+async function takeTurn(world, person) {
+  person.key = await tokenOf(world, person.number++ % world.users.length);
+}
+
 const common = { scene: people, size: 200, unit: "people" };
 const made = {
   name: "making and deleting a key by hand",
-  async run(world, key) {
+  before: takeTurn,
+  async run(world, { key }) {
     const { id } = (await ask(world, "POST", "/v1/me/keys", { key, body: { name: "desk" } })).json;
     await ask(world, "DELETE", `/v1/me/keys/${id}`, { key });
   },
@@ -60,5 +66,5 @@ export const rows = [
       for (const active of [false, true]) await directory.setActive(world, world.users[1], active);
     },
   },
-  { ...common, name: "device-flow", input: (world) => tokenOf(world, 0), run: signInByDevice, floor: made },
+  { ...common, name: "device-flow", input: () => ({ number: 2 }), before: takeTurn, run: signInByDevice, floor: made },
 ];

@@ -28,6 +28,14 @@ const mixed = ({ build, size, seed }) =>
 // The sample's budgets would refuse most of a week, and a refusal is quick to replay.
 const withRoom = (config) => config.replaceAll(/(ly_usd|rp[mhd]|tpm): [\d.]+/g, "$1: 100000");
 
+// A bill that agrees with the receipts, for the days that are over.
+async function writeBill(world) {
+  const { data } = (await get("/spend/breakdown?by=day&provider=north")(world)).json,
+    days = data.map(({ name, spend_usd }) => `${name},${spend_usd.toFixed(6)}\n`).sort();
+  fs.writeFileSync(`${world.folder}/bill.csv`, ["day,usd\n", ...days.slice(0, -2)].join(""));
+  return ["reconcile", "--provider", "north", "--bill", `${world.folder}/bill.csv`];
+}
+
 export const rows = [
   row("what-if", (world) => whatIf(world, world.config.replace('"input":15', '"input":12'))),
   row("what-if-mixed", (world) => whatIf(world, withRoom(world.config)), { scene: mixed }),
@@ -46,6 +54,7 @@ export const rows = [
   row("spend-by-key", get("/spend?by=key&from=2020-01-01")),
   row("spend-usage", get("/usage?by=key")),
   row("spend-statement", get(`/statement?month=${month}&by=user&time_zone=Europe/Berlin`)),
+  row("reconcile-bill", (world, words) => command(world, ...words), { input: writeBill }),
   row("people", get("/people")),
   row("backup", (world) => command(world, "backup", `${world.folder}/backups`, "-d", world.data), {
     before: (world) => fs.rmSync(`${world.folder}/backups`, { recursive: true, force: true }),
