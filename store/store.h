@@ -107,6 +107,8 @@ struct store_query {
 	struct slice time_zone;  /* of their days, hours and minutes; NULL data: UTC */
 	bool with_buckets;       /* of latencies */
 	bool of_runs;            /* a breakdown by run has only runs, each with its first call */
+	struct slice
+		chosen; /* it shows only the groups with these marks (groups.h), which are sorted; NULL data: all */
 	struct slice holder_key; /* this key's holder asks, and waits only behind other holders; NULL data: none */
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;

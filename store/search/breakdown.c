@@ -222,17 +222,26 @@ static int dearest_first(const void *left, const void *right)
 	return slice_compare(a->name, b->name);
 }
 
-/* Sorts the dearest `limit` groups to the front, over the others. Most are cheaper than those so far, and are skipped.
- */
-static void choose_dearest(const struct group_sums *sums, size_t limit)
+static bool is_chosen(struct slice chosen, struct slice name)
 {
+	LOCAL_TEXT(mark, GROUP_MARK_BYTES);
+
+	groups_print_mark(name, &mark);
+	return bsearch(mark.data, chosen.data, chosen.size / GROUP_MARK_BYTES, GROUP_MARK_BYTES, groups_compare_marks);
+}
+
+/* Sorts the dearest groups to the front, over the others, and returns how many the response has. */
+static size_t choose_dearest(const struct group_sums *sums, const struct store_query *query)
+{
+	const size_t limit = query->limit;
 	struct group *groups = sums->groups;
 	bool is_trimmed = false;
 	size_t kept = 0;
 
 	for (uint32_t i = 0; i < sums->names->count; i++) {
 		groups[i].name = names_at(sums->names, i + 1);
-		if (is_trimmed && dearest_first(&groups[i], &groups[limit - 1]) > 0)
+		if ((is_trimmed && dearest_first(&groups[i], &groups[limit - 1]) > 0) ||
+			(query->chosen.data && !is_chosen(query->chosen, groups[i].name)))
 			continue;
 		groups[kept++] = groups[i];
 		if (kept == 2 * limit) {
@@ -243,6 +252,7 @@ static void choose_dearest(const struct group_sums *sums, size_t limit)
 	}
 	if (kept)
 		qsort(groups, kept, sizeof(*groups), dearest_first);
+	return MIN(kept, limit);
 }
 
 void breakdown_print_csv_head_end(bool has_keys, bool has_users, struct text *csv)
@@ -329,15 +339,13 @@ static void print_group(
 
 int breakdown_print(const struct group_sums *sums, struct store_query *query)
 {
-	uint32_t count = sums->names->count;
+	const size_t count = choose_dearest(sums, query);
 	bool csv = query->format == STORE_FORMAT_CSV;
 	LOCAL_TEXT(text, ROW_BYTES);
 	int rc;
 
-	choose_dearest(sums, query->limit);
 	(csv ? print_csv_head : groups_print_head)(query, &text);
-	for (rc = page_add(query, text_slice(&text)); rc == 0 && query->count < MIN(count, query->limit);
-		query->count++) {
+	for (rc = page_add(query, text_slice(&text)); rc == 0 && query->count < count; query->count++) {
 		text.size = 0;
 		print_group(query, sums, &sums->groups[query->count], &text);
 		rc = page_add(query, text_slice(&text));
@@ -348,7 +356,7 @@ int breakdown_print(const struct group_sums *sums, struct store_query *query)
 	text_literal(&text, "],\"total\":{");
 	figures_print(sums->total, FIGURES_OF_SPEND | FIGURES_OF_CACHE, false, &text);
 	text_char(&text, '}');
-	json_put_bool(&text, "has_more", count > query->limit);
+	json_put_bool(&text, "has_more", sums->names->count > count);
 	if (query->expired_requests)
 		json_put_u64(&text, "expired_requests", query->expired_requests);
 	text_char(&text, '}');

@@ -1,6 +1,8 @@
 #include "store/search/groups.h"
 
 #include <errno.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "core/clock.h"
 #include "core/json_write.h"
@@ -178,4 +180,16 @@ void groups_print_names(const struct store_query *query, struct slice name, stru
 	text_string(json, query->count ? ",{\"name\":" : "{\"name\":");
 	text_json_or_null(json, first.size ? first : SLICE_NONE);
 	json_put_text_or_null(json, "then", name.size ? name : SLICE_NONE);
+}
+
+void groups_print_mark(struct slice name, struct text *text)
+{
+	const uint64_t hash = htobe64(XXH3_64bits(name.data, name.size));
+
+	text_hex(text, &hash, sizeof(hash));
+}
+
+int groups_compare_marks(const void *left, const void *right)
+{
+	return memcmp(left, right, GROUP_MARK_BYTES);
 }

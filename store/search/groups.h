@@ -45,6 +45,11 @@ int groups_of_summary(struct groups *groups, const struct store_query *query, co
 void groups_print_head(const struct store_query *query, struct text *json);
 void groups_print_names(const struct store_query *query, struct slice name, struct text *json);
 
+/* A group's mark is a short stand-in for its name, and the same at all nodes. */
+enum { GROUP_MARK_BYTES = 16 };
+void groups_print_mark(struct slice name, struct text *text);
+int groups_compare_marks(const void *left, const void *right);
+
 struct group {
 	struct figure_sums sum;
 	struct slice name;              /* breakdown_print() sets it */

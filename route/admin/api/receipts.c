@@ -121,12 +121,26 @@ static void admin_spend_breakdown(struct request *request)
 	page_ask_store(request, &query, query.format == STORE_FORMAT_CSV ? answer_csv : page_answer_found);
 }
 
+/* The node that asks a cluster's members may end its query with the runs that it wants. */
+static struct slice take_chosen(struct request *request)
+{
+	const struct slice name = SLICE(RUNS_CHOSEN_PARAMETER);
+	struct slice *query = &request->http->head.query, whole = *query;
+	const char *at = request->internal && whole.size ? memmem(whole.data, whole.size, name.data, name.size) : NULL;
+
+	if (!at)
+		return SLICE_NONE;
+	query->size = (size_t)(at - whole.data);
+	return slice_after(whole, query->size + name.size);
+}
+
 static void admin_runs(struct request *request)
 {
 	struct store_query query = {.kind = STORE_QUERY_BREAKDOWN,
 		.by = DIMENSION_RUN,
 		.then = DIMENSION_KEY,
 		.of_runs = true,
+		.chosen = take_chosen(request),
 		.limit = GROUPS_DEFAULT};
 
 	if (!receipt_query_read(request, &query))

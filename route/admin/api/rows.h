@@ -5,6 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #define ROWS_ALL UINT64_MAX
+#define RUNS_CHOSEN_PARAMETER "&chosen=" /* only between nodes */
 
 enum { HISTOGRAM_DAYS = 7 }; /* without `since` */
 

@@ -429,3 +429,24 @@ void fanout_start(struct fanout *fanout)
 		open_source(&fanout->sources[i]);
 	fanout_advance(fanout);
 }
+
+void fanout_ask_again(struct fanout *fanout, struct slice more_query)
+{
+	struct request *request = fanout->request;
+
+	if (!more_query.data || !arena_text_reserve(&request->arena, &fanout->query, more_query.size)) {
+		request_refuse_memory(request);
+		return;
+	}
+	text_add(&fanout->query, more_query);
+	fanout->finished = false;
+	fanout->session = rand_u64(&request->worker->shard->rand);
+	for (struct source *source = fanout->sources; source < fanout->sources + fanout->count; source++) {
+		if (source->failed)
+			continue;
+		byte_queue_drop(&source->queue, source->queue.bytes.size);
+		source->status = 0;
+		open_source(source);
+	}
+	fanout_advance(fanout);
+}

@@ -72,7 +72,7 @@ struct fanout {
 	struct people_page *people;
 	struct list_cursor last;
 	bool resuming;        /* the line of `last` has not come yet */
-	uint64_t lines_asked; /* lines requested from each member for a page */
+	uint64_t lines_asked; /* lines or runs requested from each member for a page */
 	uint64_t rows;
 	uint64_t expired_requests; /* the sum of the members' */
 	struct text out;
@@ -95,6 +95,7 @@ bool fanout_knows_absent(struct fanout *fanout);
 
 /* fanout.c */
 void fanout_start(struct fanout *fanout);
+void fanout_ask_again(struct fanout *fanout, struct slice more_query); /* once all responses are complete */
 void fanout_advance(struct fanout *fanout);
 /* True when all responses are complete and no call is in flight. Rejects the request if they grow too large. */
 bool fanout_has_all(struct fanout *fanout);
@@ -113,7 +114,7 @@ void fanout_write(struct fanout *fanout, struct slice bytes);
 bool fanout_goes_on(struct fanout *fanout);
 void fanout_take(struct source *source, size_t bytes);
 
-fanout_step merge_found, merge_sums, merge_audit;       /* merge_documents.c */
+fanout_step merge_found, merge_sums, merge_runs, merge_audit; /* merge_documents.c */
 fanout_step merge_alone, merge_newest, merge_sum_lines; /* merge_lines.c */
 fanout_step merge_events;                               /* merge_events.c */
 fanout_step merge_people, merge_trails;                 /* merge_people.c */

@@ -111,9 +111,15 @@ static void send_output(void *user)
 {
 	struct fanout *fanout = user;
 
-	if (!fanout->request->gone)
-		fanout_answer(fanout, 200, fanout->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_JSON,
-			text_or(&fanout->out, SLICE_NONE));
+	if (fanout->request->gone)
+		return;
+	if (slice_starts_with(text_slice(&fanout->out), SLICE(RUNS_CHOSEN_PARAMETER))) { /* see print_runs() */
+		fanout->merge = merge_sums;
+		fanout_ask_again(fanout, text_or(&fanout->out, SLICE_NONE));
+		return;
+	}
+	fanout_answer(fanout, 200, fanout->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_JSON,
+		text_or(&fanout->out, SLICE_NONE));
 }
 
 static void offload(struct fanout *fanout, request_work *work)
@@ -288,6 +294,42 @@ static void work_sums(void *fanout)
 void merge_sums(struct fanout *fanout)
 {
 	offload(fanout, work_sums);
+}
+
+/*
+ * A member that has left runs out may have a part of a dear one among them. So the members are asked again, for twice
+ * as many of the dearest as the response will have, which makes each sum exact. The output is then the rest of that
+ * query.
+ */
+static void print_runs(struct merging *merging)
+{
+	struct fanout *fanout = merging->fanout;
+	const struct slice name = SLICE(RUNS_CHOSEN_PARAMETER);
+	struct text *out = &fanout->out;
+	size_t count;
+
+	if (!merging->has_more) {
+		print_sums(merging);
+		return;
+	}
+	add_up(merging);
+	count = MIN(merging->count, MIN(2 * MIN(fanout->limit, fanout->lines_asked), fanout->lines_asked));
+	*out = arena_text(&fanout->request->arena, name.size + count * GROUP_MARK_BYTES);
+	text_add(out, name);
+	for (const struct sum_row *row = merging->rows; row < merging->rows + count; row++)
+		groups_print_mark(slice_of(row->order.data, row->order.size - (row->order.size > 0)), out);
+	if (!out->full)
+		qsort(out->data + name.size, count, GROUP_MARK_BYTES, groups_compare_marks);
+}
+
+static void work_runs(void *fanout)
+{
+	merge_documents(fanout, read_sums, print_runs);
+}
+
+void merge_runs(struct fanout *fanout)
+{
+	offload(fanout, work_runs);
 }
 
 /* ---- the audit log: a row's order is its ULID, its names are the record, and its first figure is its source ---- */

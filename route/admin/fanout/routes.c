@@ -17,6 +17,7 @@ enum {
 	PAGE_ROWS_DEFAULT = 100,
 	PAGE_ROWS_MAX = 1000,
 	BREAKDOWN_ROWS_DEFAULT = 1000,
+	RUNS_OF_ALL_MEMBERS = 100000, /* as JSON they fit what a merge takes */
 	ALL_SUM_ROWS = SPEND_NAMES_MAX,
 };
 
@@ -173,8 +174,13 @@ static void plan_breakdown(struct fanout *fanout)
 
 static void plan_runs(struct fanout *fanout)
 {
-	if (fanout->format == STORE_FORMAT_JSON)
-		plan_breakdown(fanout);
+	if (fanout->format != STORE_FORMAT_JSON)
+		return;
+	limit_page(fanout, BREAKDOWN_ROWS_DEFAULT, ROWS_ALL);
+	pass_cursor(fanout);
+	fanout->lines_asked = RUNS_OF_ALL_MEMBERS / fanout->count;
+	add_parameter(fanout, "&format=json&limit=", fanout->lines_asked);
+	fanout->merge = merge_runs;
 }
 
 /* Each member sends all of its groups. merge_latency() applies the client's own `buckets` and `limit`. */

@@ -180,6 +180,11 @@ static void warn_of_list(struct client *client, const char *member, const char *
 		warn_once(client, message, slice_of(list.data + 1, list.size - 2));
 }
 
+void client_warn_of_nodes(struct client *client)
+{
+	warn_of_list(client, "unanswered", "this lacks the nodes that did not respond");
+}
+
 bool client_ask(struct client *client, const char *method, const char *path, const char *json)
 {
 	const struct http_question question = {.method = method,
@@ -199,7 +204,7 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
 		return client_fail(client, "%.100s did not respond with JSON; is it a tollgate?", client->url);
-	warn_of_list(client, "unanswered", "this lacks the nodes that did not respond");
+	client_warn_of_nodes(client);
 	warn_of_list(client, "unconfirmed", "the change is stored, but not confirmed by");
 	warn_of_list(client, "unmatched_models", "no model matches");
 	return true;

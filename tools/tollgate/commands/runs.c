@@ -87,8 +87,7 @@ static void find_people(struct runs *r)
 	if (!good)
 		terminal_format_line(stderr, "tollgate: warning: the runs' people cannot be read: %s", client->error);
 	else if (client_has_text(client, 0, "has_more", "true"))
-		terminal_format_line(
-			stderr, "tollgate: warning: only the 65,536 most expensive runs show their person");
+		terminal_format_line(stderr, "tollgate: warning: only the most expensive runs show their person");
 	for (json_ref row = good ? client_first_row(client) : JSON_NONE; good && row != JSON_NONE;
 		row = json_next(client->parser, row)) {
 		bool has_name = client_find(client, row, "first.user_name") != JSON_NONE;

@@ -139,16 +139,33 @@ static bool rewrite_answer(struct client *client, const char *by)
 	       client_fail(client, "out of memory");
 }
 
+/* Whether the gateway has refused, or cut, the sums for their number. */
+static bool has_too_many(const struct client *client, bool answered)
+{
+	const struct slice body = slice_of(client->answer.body, client->answer.body_bytes);
+
+	return answered ? client_has_text(client, 0, "has_more", "true")
+			: body.data && slice_contains(body, SLICE("\"range_too_large\""));
+}
+
 bool spend_span_get(struct client *client, const struct client_filter *filters, const char **obstacle)
 {
-	*obstacle = NULL;
-	if (!ask_breakdown(client, filters))
-		return false;
-	if (client_find(client, 0, "expired_requests") != JSON_NONE)
+	bool answered;
+
+	client->quiet = true;
+	answered = ask_breakdown(client, filters);
+	client->quiet = false;
+	*obstacle = has_too_many(client, answered) ? "this time has too many rows" : NULL;
+	if (answered && client_find(client, 0, "expired_requests") != JSON_NONE)
 		*obstacle = "receipts of this time have expired";
-	else if (client_has_text(client, 0, "has_more", "true"))
-		*obstacle = "this time has over 65,536 rows";
-	return *obstacle || rewrite_answer(client, filters[0].value);
+	if (*obstacle)
+		return true;
+	if (!answered) {
+		client_print_error(client);
+		return false;
+	}
+	client_warn_of_nodes(client);
+	return rewrite_answer(client, filters[0].value);
 }
 
 /* ---- as an export ---- */

@@ -1,7 +1,8 @@
 // A company's month has more runs than any fixed table of rows. The totals and the index of receipts are written apart, and have to agree.
 import assert from "node:assert/strict";
 import { send } from "../support/client.mjs";
-import { MASTER_KEY, run } from "../support/harness.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { MASTER_KEY, chat, post, run } from "../support/harness.mjs";
 import { openWeek } from "../support/week.mjs";
 
 const RUNS = 270000,
@@ -96,7 +97,7 @@ const suite = {
         world.dearest.map(({ run }) => run),
       );
       assert.ok(lines.slice(1, 65536).filter((line) => / user-\d/.test(line)).length > 1000);
-      assert.match(stderr, /only the 65,536 most expensive runs show their person/);
+      assert.match(stderr, /only the most expensive runs show their person/);
     },
 
     async "the command spend loses no run of a span that cuts a day"(world) {
@@ -106,9 +107,60 @@ const suite = {
         lines.find((line) => line.startsWith("total")),
         new RegExp(` ${RECEIPTS} `),
       );
-      assert.match(stderr, /^$|over 65,536 rows/);
+      assert.match(stderr, /^$|too many rows/);
     },
   },
 };
 
-export const suites = [suite];
+// Both nodes have a part of every run, and more runs than they send at first. Most runs are dear at only one of them.
+async function openTwo(build) {
+  const cluster = await openCluster(build, { nodes: 1 }),
+    [first] = cluster.nodes;
+  for (let n = 0; n < 50; n++)
+    await (
+      await post(
+        first,
+        "/v1/chat/completions",
+        chat("mock", { messages: [{ role: "user", content: "word ".repeat(1 + n * n) }] }),
+      )
+    ).text();
+  await first.stop();
+  for (const seed of ["1", "2"]) {
+    const filled = await run(`${build}/backfill`, [
+      first.store,
+      (await cluster.add()).store,
+      "90000",
+      "7",
+      seed,
+      "90000",
+    ]);
+    assert.equal(filled.code, 0, filled.stderr);
+  }
+  for (const node of cluster.nodes) await node.start();
+  await cluster.joined();
+  return cluster;
+}
+
+const clustered = {
+  async "the list of runs has the dearest sums of all nodes"({ nodes: [first] }) {
+    const exported = rowsOf(await get(first, "/admin/spend?by=run&format=csv")),
+      { json } = await get(first, "/admin/runs");
+    const sums = exported.map(([, run, requests, , , usd]) => ({ run, requests: +requests, spend_usd: +usd }));
+    const dearest = sums.toSorted((a, b) => b.spend_usd - a.spend_usd || compare(a.run, b.run));
+    assert.deepEqual(
+      json.data.map((row) => brief({ ...row, run: row.name })),
+      dearest.slice(0, 1000).map(brief),
+    );
+    assert.deepEqual([json.total.requests, json.has_more, json.unanswered], [180000, true, []]);
+    const { data } = (await get(first, "/admin/runs?limit=65536")).json;
+    assert.ok(data.length > 30000 && data.every(({ requests }) => requests === 2));
+  },
+
+  async "the command spend sums a span that cuts a day by whole days"({ nodes: [first] }) {
+    const { lines, stderr } = await command(first, "spend", "--by", "run", "--since", "193h");
+    assert.equal(lines.filter((line) => line.includes("-run-")).length, 90000);
+    assert.match(stderr, /^$|too many rows/);
+  },
+};
+
+export const suites = [suite, { name: "many runs, cluster", open: openTwo, tests: clustered }];
