@@ -8,6 +8,7 @@ from pathlib import Path
 # The page, the argument of `reference`, and the lines around the generated part (None: it is the whole page).
 PARTS = [
     ("docs/reference/configuration.md", "configuration", None),
+    ("docs/reference/api.md", "errors", ("<!-- generated: errors -->", "<!-- end generated -->")),
     ("docs/reference/receipts.md", "receipt", ("<!-- generated: receipt -->", "<!-- end generated -->")),
     ("docs/reference/routes.md", "routes", ("<!-- generated: routes -->", "<!-- end generated -->")),
 ]

@@ -13,6 +13,8 @@
 
 #include "core/text.h"
 
+enum authority { BY_NOBODY, BY_OPERATOR, BY_PROVIDER, BY_PROTECTION };
+
 /* One line for each, with tabs between `error` or `verdict`, its name, its authority, and a sentence. */
 void authorities_print(struct text *page);
 

@@ -2,6 +2,7 @@
 #include "store/receipt.h"
 #include "tools/generate/reference/authorities.h"
 #include "tools/generate/reference/configuration.h"
+#include "tools/generate/reference/error_codes.h"
 #include "tools/generate/reference/known.h"
 #include "tools/generate/reference/routes.h"
 
@@ -25,12 +26,14 @@ int main(int argc, char **argv)
 		receipt_print_reference(&page);
 	} else if (strcmp(name, "routes") == 0) {
 		routes_print(&page);
+	} else if (strcmp(name, "errors") == 0) {
+		error_codes_print(&page);
 	} else if (strcmp(name, "known") == 0) {
 		known_print(&page);
 	} else if (strcmp(name, "authorities") == 0) {
 		authorities_print(&page);
 	} else {
-		fputs("usage: reference configuration|receipt|routes|known|authorities\n", stderr);
+		fputs("usage: reference configuration|receipt|routes|errors|known|authorities\n", stderr);
 		return 2;
 	}
 	if (page.full) {

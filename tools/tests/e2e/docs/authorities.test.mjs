@@ -1,4 +1,4 @@
-// Each error code and verdict says on whose authority it acts, in tools/generate/reference/authorities.c.
+// Each error code and verdict says on whose authority it acts, in tools/generate/reference/.
 import assert from "node:assert/strict";
 import { run } from "../support/harness.mjs";
 import { captures, errorCodes, source } from "./pages.mjs";

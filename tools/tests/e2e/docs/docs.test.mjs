@@ -12,7 +12,7 @@ import {
   withMakeRun,
   wordsOf,
 } from "./examples.mjs";
-import { IMAGES, PAGES, ROOT, captures, codeSpans, errorCodes, missing, prose, read, rows, source } from "./pages.mjs";
+import { IMAGES, PAGES, ROOT, captures, codeSpans, prose, read, rows } from "./pages.mjs";
 import { chat, eventually, post } from "../support/harness.mjs";
 
 const IMAGE_BYTES = 100_000;
@@ -107,16 +107,6 @@ const tests = {
   "make targets in the text exist": async () => {
     for (const page of PAGES)
       for (const words of captures(prose(read(page)), /`make ([^`]+)`/g)) checkMake(wordsOf(words));
-  },
-
-  "api.md and the source have the same error codes": async () => {
-    const text = source("route", "proto", "store", "tools/tollgate/editor");
-    const listed = rows("docs/reference/api.md", "Errors").flatMap(([codes]) => codeSpans(codes));
-    const found = errorCodes(text);
-    assert.deepEqual(
-      { undocumented: missing(found, listed), notInSource: missing(listed, found) },
-      { undocumented: [], notInSource: [] },
-    );
   },
 
   "the paths of api.md exist, with their scopes and roles": (world) =>

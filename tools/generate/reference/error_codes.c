@@ -1,0 +1,493 @@
+/* See error_codes.h. The test docs/authorities compares these tables with the source. */
+#include "tools/generate/reference/error_codes.h"
+
+#define AS_BEFORE NULL, NULL
+
+static const struct error_code of_requests[] = {
+	{"invalid_encoding", BY_PROVIDER, "The body is not valid in its content coding.", "400",
+		"Follow the message and `param`."},
+	{"invalid_json", BY_PROVIDER, "The body is not valid JSON.", AS_BEFORE},
+	{"invalid_multipart", BY_PROVIDER, "The body is not a valid multipart form.", AS_BEFORE},
+	{"invalid_query", BY_PROVIDER, "A parameter of the query is not valid.", AS_BEFORE},
+	{"invalid_handshake", BY_PROVIDER, "The request is not a valid WebSocket handshake.", AS_BEFORE},
+	{"invalid_type", BY_PROVIDER, "A field has a type that its API does not allow.", AS_BEFORE},
+	{"invalid_value", BY_PROVIDER, "A field has a value that its API does not allow.", AS_BEFORE},
+	{"missing_required_parameter", BY_PROVIDER, "The request lacks a field that its API requires.", AS_BEFORE},
+	{"duplicate_field", BY_PROTECTION,
+		"The gateway and the provider might read different values of a repeated field.", AS_BEFORE},
+	{"unsupported_feature", BY_PROVIDER, "No candidate's API can express a part of the request.", "400",
+		"Remove the field in `param`, or change the model."},
+	{"context_length_exceeded", BY_PROVIDER, "The request is longer than the context window of every candidate.",
+		"400", "Shorten the prompt, or lower `max_tokens`."},
+	{"content_filter", BY_PROVIDER, "The provider has flagged the input.", "400",
+		"Change the input, which the provider flagged."},
+	{"no_model_fits", BY_OPERATOR, "No configured model has the quality that the request asks for.", "400",
+		"Lower `min_quality_score`, or exclude fewer providers."},
+	{"providers_excluded", BY_OPERATOR, "The request's hints exclude each configured provider of this model.",
+		AS_BEFORE},
+	{"streaming_disabled", BY_OPERATOR, "The endpoint's settings allow no stream.", "400",
+		"Call this endpoint without `stream`."},
+	{"conversation_store", BY_OPERATOR, "The workspace's retention does not allow storing a conversation.", "400",
+		"Send the whole conversation, not an id, a [compaction](#compaction) item or a "
+		"[`thread`](routing.md#threads)."},
+	{"invalid_encrypted_content", BY_PROTECTION, "The gateway cannot open this compaction for the caller.",
+		AS_BEFORE},
+	{"thread_unsupported_request", BY_OPERATOR,
+		"A thread at the provider would evade the call's guardrails, budget or routing.", AS_BEFORE},
+	{"response_not_found", BY_OPERATOR, "The key has no such response within its retention.", "404",
+		"The id is unknown, has expired by `retention.responses_ttl_seconds`, was [evicted or too large "
+		"to store](receipts.md#storage-limits), or belongs to another key. Send the earlier messages "
+		"themselves in its place. `thread_not_found` is in `error.details.error_code`."},
+	{"previous_response_not_found", BY_OPERATOR, "The key has no such earlier response within its retention.",
+		AS_BEFORE},
+	{"item_not_found", BY_OPERATOR, "The key has no such item within its retention.", AS_BEFORE},
+	{"conversation_not_found", BY_OPERATOR, "The key has no such conversation within its retention.", AS_BEFORE},
+	{"thread_not_found", BY_PROVIDER, "The provider does not know this thread.", AS_BEFORE},
+	{"conversation_too_large", BY_PROTECTION, "The conversation is larger than the gateway stores.", "400",
+		"Delete items, or start another."},
+	{"response_not_completed", BY_PROVIDER, "As at OpenAI, a response can be continued only once it is complete.",
+		"400",
+		"Poll a [background response](#background) until it is complete before you continue it. Cancel "
+		"one only while it runs."},
+	{"response_not_cancellable", BY_PROVIDER, "As at OpenAI, only a running background response can be cancelled.",
+		AS_BEFORE},
+	{"cancelled", BY_PROTECTION, "The client has cancelled the call, so the gateway buys nothing more for it.",
+		"499", "Nothing; the client cancelled or left."},
+	{"client_closed_request", BY_PROTECTION, "The client has left, so the gateway buys nothing more for it.",
+		AS_BEFORE},
+	{"summary_incomplete", BY_PROVIDER, "The provider has ended a compaction's summary early.", "502",
+		"A [compaction's](#compaction) summary was cut short by the model's output limit, a budget or a "
+		"content filter. Raise that limit or budget."},
+	{"issuer_not_found", BY_OPERATOR, "No issuer is configured for this path.", "404",
+		"Give the MCP client a virtual key, because this path accepts no [issuer's](sign-in.md#mcp) "
+		"tokens."},
+	{"unknown_path", BY_OPERATOR, "This listener serves no such path.", "404", "Check the path and the listener."},
+	{"endpoint_not_found", BY_OPERATOR, "No endpoint has this name.", AS_BEFORE},
+	{"model_not_found", BY_PROVIDER,
+		"Neither the configuration nor a provider's list has this model, or its provider has retired it.",
+		"404",
+		"Use a name from `/v1/models`. The message suggests similar names from the first 512 models, or "
+		"says that the model is retired."},
+	{"invalid_path", BY_PROTECTION, "The gateway and the upstream might read this path differently.", "400",
+		"See [paths](../http.md#paths)."},
+	{"session_not_found", BY_OPERATOR, "The caller has no such session within its lifetime.", "404",
+		"The session is unknown or has ended. At an endpoint, omit `X-Session-ID` to open a new one. An "
+		"MCP client sends `initialize` again."},
+	{"receipt_not_found", BY_OPERATOR, "The workspace has no receipt with this id.", "404",
+		"Use the id from `x-request-id`, within `retention.receipts_days`."},
+	{"receipt_expired", BY_OPERATOR, "The receipt is older than the retention.", AS_BEFORE},
+	{"metrics_off", BY_OPERATOR, "The settings turn metrics off here.", "404",
+		"Check `telemetry.metrics` and `telemetry.metrics_on`."},
+	{"method_not_allowed", BY_PROVIDER, "The API has this path, but not with this method.", "405",
+		"Use a listed method."},
+	{"idempotency_conflict", BY_PROTECTION, "The idempotency key stands for another request already.", "409",
+		"Use a new `Idempotency-Key` for a different body, or retry after the first request."},
+	{"idempotency_in_progress", BY_PROTECTION, "The first request with this idempotency key has not ended.",
+		AS_BEFORE},
+	{"body_too_large", BY_PROTECTION, "The body is larger than the gateway holds for one request.", "413, 400",
+		"Send less, or raise `http.max_body_bytes` or `http.max_json_values`. 400 means that a form's "
+		"fields exceed 64 KiB."},
+	{"too_many_values", BY_PROTECTION, "The body has more JSON values than the gateway parses.", AS_BEFORE},
+	{"unsupported_media_type", BY_PROVIDER, "The API takes no body of this type or coding.", "415",
+		"Correct `Content-Type` or `Content-Encoding`."},
+	{"guardrail_blocked", BY_OPERATOR, "A guardrail has refused the content.", "422",
+		"Leave out what [`kind`](guardrails.md#errors-and-receipts) names."},
+	{"schema_violation", BY_OPERATOR,
+		"The input or the output breaks the endpoint's schema, or the output breaks the request's.", "422",
+		"See [an endpoint's schemas](../endpoints.md#schemas) and [strict "
+		"schemas](providers.md#strict-schemas). With `kind: output`, the response was billed."},
+	{"upgrade_required", BY_PROVIDER, "The API serves this path only as a WebSocket.", "426",
+		"Open a [WebSocket](../websockets.md)."},
+	{"unsupported_event", BY_PROVIDER, "The Responses WebSocket has no event of this type.", "400",
+		"On a [Responses WebSocket](../websockets.md#responses), send `response.create` events, with at "
+		"most 32 different, valid values of `stream_id`."},
+	{"invalid_stream_id", BY_PROVIDER, "The event's stream id has a form that the API does not allow.", AS_BEFORE},
+	{"websocket_stream_limit_reached", BY_PROVIDER, "The socket has as many streams as the API allows.", AS_BEFORE},
+	{"websocket_connection_limit_reached", BY_PROVIDER, "The socket has been open for as long as the API allows.",
+		"400", "Open a new socket."},
+	{"session_expired", BY_PROVIDER, "The realtime session has lasted as long as the API allows.", AS_BEFORE},
+	{"guardrail_unsupported", BY_OPERATOR, "The key's guardrails cannot check this kind of call.", "403",
+		"For realtime and batches, use a key without guardrails on responses."},
+};
+
+static const struct error_code of_access[] = {
+	{"price_unknown", BY_OPERATOR, "A budget applies, and the call has no price by which to keep it.", "400",
+		"Give the model a price."},
+	{"unbounded_input", BY_OPERATOR, "A budget applies, and the call's cost has no bound.", "400",
+		"A budget cannot tell what the request may cost, as with a web search or content that the "
+		"request only refers to. Leave out the tool, send the content inline, or set "
+		"[`unbounded_reserve_usd`](../budgets.md#web-search)."},
+	{"invalid_run", BY_PROTECTION, "The run's name is repeated, or cannot stand in a receipt.", "400",
+		"Name the [run](../budgets.md#runs) or [end user](../budgets.md#end-users) once, in its header."},
+	{"run_required", BY_OPERATOR, "The key's settings require each call to name its run.", AS_BEFORE},
+	{"invalid_user", BY_OPERATOR, "The workspace counts end users, and the call does not name one validly.",
+		AS_BEFORE},
+	{"too_many_users", BY_PROTECTION, "The workspace has used up its places for end users.", "403",
+		"Raise the workspace's [`users.max`](operations.md#shares), or the memory limit."},
+	{"invalid_api_key", BY_OPERATOR, "The operator has issued no such key.", "401",
+		"Send a valid, enabled key or [token](sign-in.md#tokens)."},
+	{"expired_api_key", BY_OPERATOR, "The key has passed the expiry that was set for it.", AS_BEFORE},
+	{"revoked_api_key", BY_OPERATOR, "The key has been revoked.", AS_BEFORE},
+	{"disabled_api_key", BY_OPERATOR, "The key has been disabled.", AS_BEFORE},
+	{"invalid_token", BY_OPERATOR, "The token does not meet the rules of a configured issuer.", AS_BEFORE},
+	{"expired_token", BY_OPERATOR, "The token has passed the expiry that its issuer gave it.", AS_BEFORE},
+	{"user_disabled", BY_OPERATOR, "An admin has disabled this person.", "403",
+		"Ask an admin to enable this [person](#people)."},
+	{"key_missing", BY_OPERATOR, "No rule maps this token or certificate to a key.", "403",
+		"The sign-in token is valid, but maps to no virtual key. Add a rule to the issuer's `keys`, or "
+		"create the team that the message names."},
+	{"consent_failed", BY_PROVIDER, "The server's issuer has not granted access to the account.", "400, 502",
+		"[Connect the account](accounts.md) again."},
+	{"grant_refused", BY_PROVIDER, "The issuer has refused the sign-in.", "400",
+		"The issuer refused the dashboard's sign-in, so sign in again. If the issuer said "
+		"`invalid_client`, correct the issuer's `client_secret`."},
+	{"budget_exceeded", BY_OPERATOR, "A budget does not pay for the call.", "402, 422",
+		"Lower `max_tokens`, raise the budget in `kind`, or wait. The status is 422 if the budget is an "
+		"endpoint's."},
+	{"insufficient_balance", BY_OPERATOR, "The workspace's balance does not pay for the call.", "402",
+		"Make a deposit."},
+	{"run_exceeded", BY_OPERATOR, "The run has reached a configured limit.", "402",
+		"Begin a new run, or raise the limit in `kind`."},
+	{"provider_credential_missing", BY_OPERATOR, "The provider is configured to take the caller's own credential.",
+		"401", "Send [your own credential](providers.md#a-clients-own-credential)."},
+	{"scope_missing", BY_OPERATOR, "The key's scopes do not include this API.", "403",
+		"Extend `scopes`, `models`, `endpoints` or `allow_ips`."},
+	{"model_not_allowed", BY_OPERATOR, "A list of models or providers excludes this model.", AS_BEFORE},
+	{"endpoint_not_allowed", BY_OPERATOR, "The key's endpoints do not include this one.", AS_BEFORE},
+	{"ip_not_allowed", BY_OPERATOR, "A list of addresses excludes the client's.", AS_BEFORE},
+	{"workspace_mismatch", BY_OPERATOR, "The key belongs to another workspace than the request names.", "403",
+		"Correct or omit `X-Workspace-ID`."},
+	{"residency", BY_OPERATOR, "No provider of this model is in the workspace's region.", "403",
+		"Use a provider in the workspace's region."},
+	{"shared_credential", BY_PROTECTION,
+		"Under a shared credential, the named object might be another workspace's.", "403",
+		"The request names something that the provider stores, under a credential that others use too. "
+		"Send the content inline, or give the workspace [its own "
+		"credential](routing.md#objects-that-a-provider-stores)."},
+	{"role_missing", BY_OPERATOR, "The admin's role does not allow this.", "403",
+		"Ask an admin with [wider rights](../teams.md)."},
+	{"out_of_bounds", BY_OPERATOR, "The admin's bounds do not include this object.", AS_BEFORE},
+	{"device_code_not_found", BY_PROTECTION, "No agent waits with this code.", "404, 409",
+		"Begin the [agent's sign-in](sign-in.md#the-device-flow) again."},
+	{"device_code_used", BY_PROTECTION, "A code yields one key, once.", AS_BEFORE},
+	{"authorization_pending", BY_PROTECTION, "Nobody has confirmed the agent's code yet.", "400, 429, 503",
+		"Only the [device flow](sign-in.md#the-device-flow) sends these, in OAuth's format and with its "
+		"meanings."},
+	{"access_denied", BY_PROTECTION, "A person has denied the agent's code.", AS_BEFORE},
+	{"slow_down", BY_PROTECTION, "The address has its share of the pending codes.", AS_BEFORE},
+	{"invalid_request", BY_PROTECTION, "A form of the device flow lacks a field.", AS_BEFORE},
+	{"unsupported_grant_type", BY_PROTECTION, "The gateway gives tokens only by the device flow.", AS_BEFORE},
+	{"temporarily_unavailable", BY_PROTECTION, "A revocation cannot be stored or judged at the moment.", AS_BEFORE},
+	{"settings_not_found", BY_OPERATOR, "No managed settings are set.", "404",
+		"Set [`agents.claude_code`](sign-in.md#managed-settings), or go on without it."},
+	{"personal_keys_off", BY_OPERATOR, "No rule lets this person make keys.", "403, 404",
+		"Sign in under a rule with [`personal_keys`](../teams.md#peoples-own-keys)."},
+	{"rate_limit_exceeded", BY_OPERATOR, "A configured rate limit has been reached.", "429",
+		"Wait; `kind` names the limit."},
+	{"locked_out", BY_PROTECTION, "The client has sent too many unknown keys, as one that guesses would.", "429",
+		"Send a valid key. Too many unknown keys have caused a [lockout](budgets.md#lockout)."},
+	{"held_per_workspace", BY_PROTECTION, "The team or the workspace has used up its share of the memory.", "429",
+		"Finish calls and read their responses, to free your [share of "
+		"memory](operations.md#memory-held-for-callers)."},
+	{"held_per_ip", BY_PROTECTION, "The address has used up its share of the memory for unknown callers.",
+		AS_BEFORE},
+	{"receiving_per_workspace", BY_PROTECTION, "The workspace has used up its room for arriving bodies.", "429",
+		"Have fewer [large bodies](operations.md#request-bodies), "
+		"[sockets](../websockets.md#the-connection), background responses or batches at once."},
+	{"receiving_per_ip", BY_OPERATOR,
+		"The address has used up the room for arriving bodies that the operator has set.", AS_BEFORE},
+	{"too_many_websockets", BY_PROTECTION, "The caller has used up its share of the WebSockets.", AS_BEFORE},
+	{"too_many_background_responses", BY_PROTECTION,
+		"The caller has used up its share of the background responses.", AS_BEFORE},
+	{"too_many_batches", BY_PROTECTION, "The caller has used up its share of the open batches.", AS_BEFORE},
+};
+
+static const struct error_code of_providers[] = {
+	{"upstream_quota_too_small", BY_PROVIDER, "The provider says that this request alone exceeds its quota.", "413",
+		"Send less; this request alone exceeds the provider's token limit or credit."},
+	{"upstream_rate_limited", BY_PROVIDER, "The provider has asked the caller to wait.", "429",
+		"Wait for `Retry-After`, or add a credential."},
+	{"upstream_error", BY_PROVIDER, "Every attempt at a provider has failed.", "502, 4xx",
+		"Read the receipt; every attempt failed. A 4xx is [the provider's](routing.md#provider-errors), "
+		"and has its message. It has the provider's code instead if there is one."},
+	{"upstream_unreachable", BY_PROVIDER, "The upstream of an HTTP route could not be reached.", "502",
+		"Retry; an HTTP route's upstream did not get the request."},
+	{"interrupted", BY_PROTECTION, "The gateway has crashed during the call.", "receipt",
+		"Only receipts have this code, with the status 500. The gateway [crashed](budgets.md#crashes) "
+		"during the call."},
+	{"upstream_status", BY_PROVIDER, "The upstream of an HTTP route has answered with an error.", "receipt",
+		"Only receipts have this code. An HTTP route's upstream answered with 400 or above, and the "
+		"client got that response."},
+	{"upstream_auth_error", BY_PROVIDER, "The provider has rejected the credential.", "502, 401, 402, 403",
+		"Replace the credential, or restore its quota. A status below 500 means that the provider "
+		"refused the client's own credential."},
+	{"upstream_overloaded", BY_PROVIDER, "The provider says that it is overloaded.", "503",
+		"Wait, check `/admin/deployments`, or add a fallback."},
+	{"no_deployment", BY_PROVIDER, "No deployment is left, since each has stopped answering or is disabled.",
+		AS_BEFORE},
+	{"starting", BY_PROTECTION, "The gateway has not opened all of its parts yet.", "503",
+		"Retry. Settings can change while a call is [queued](routing.md#waiting-for-room), or waits for "
+		"a [new model](providers.md#wildcards)."},
+	{"draining", BY_OPERATOR, "The operator has told the gateway to shut down.", AS_BEFORE},
+	{"settings_changed", BY_OPERATOR, "The operator has changed what applies to the call while it waited.",
+		AS_BEFORE},
+	{"issuer_unavailable", BY_OPERATOR, "The configured issuer cannot be reached, so its tokens cannot be checked.",
+		"503", "Retry, and check the issuer, guardrail, hook or [embedder](cache.md#embedding-models)."},
+	{"guardrail_unavailable", BY_OPERATOR, "A guardrail that the operator requires could not run.", AS_BEFORE},
+	{"embedding_failed", BY_PROVIDER, "The model that makes the cache's embeddings has given none in time.",
+		AS_BEFORE},
+	{"node_unanswered", BY_PROTECTION, "A node that may have a part of the answer cannot be reached.", "503",
+		"Retry, or start the missing [node](cluster.md#queries), [owner node](cluster.md#owner-nodes) "
+		"or [region](cluster.md#residency)."},
+	{"home_unreachable", BY_PROTECTION, "The node that owns this record cannot be reached.", AS_BEFORE},
+	{"region_unavailable", BY_OPERATOR, "No node of the workspace's region can be reached.", AS_BEFORE},
+	{"cluster_stale", BY_PROTECTION, "The node is too far behind its cluster to know whether the key is valid.",
+		"503",
+		"Try another node; this one is [cut off or behind](cluster.md#replication), or [cannot reach "
+		"the money](cluster.md#budgets)."},
+	{"budget_unreachable", BY_OPERATOR, "A budget applies, and this node cannot reach its money.", AS_BEFORE},
+	{"out_of_memory", BY_PROTECTION, "The gateway has run out of memory for this request.", "503",
+		"Retry, or add memory, file descriptors or local ports."},
+	{"memory_out", BY_PROTECTION, "The HTTP server has run out of memory for this request.", AS_BEFORE},
+	{"gateway_exhausted", BY_PROTECTION, "The gateway has run out of file descriptors or ports.", AS_BEFORE},
+	{"gateway_overloaded", BY_PROTECTION, "The worker thread gets more requests than it can serve.", "503",
+		"Wait for `Retry-After`. [Add worker threads or nodes](operations.md#overload), or for "
+		"`receiving_exhausted` raise `http.max_receiving_bytes`."},
+	{"receiving_exhausted", BY_PROTECTION, "The worker thread has no more room for arriving bodies.", AS_BEFORE},
+	{"store_not_writable", BY_PROTECTION, "The gateway serves no call whose receipt it cannot store.", "503",
+		"Check the log, and the disk of `data_dir`."},
+	{"store_failed", BY_PROTECTION, "The store could not read or write what the request needs.", AS_BEFORE},
+	{"upstream_timeout", BY_PROVIDER, "The provider has not answered within the timeouts.", "504",
+		"Retry, or raise the provider's `timeouts`."},
+	{"server_error", BY_PROVIDER, "The provider's stream has failed after its start.", "event",
+		"This code is in the last event of a failed Responses stream. Read that event's message."},
+};
+
+static const struct error_code of_batches[] = {
+	{"invalid_form", BY_PROVIDER, "The form lacks what the upload of a file needs.", "400", "Follow the message."},
+	{"invalid_batch_line", BY_PROVIDER, "A line of the batch is not a request that its API takes.", AS_BEFORE},
+	{"duplicate_custom_id", BY_PROVIDER, "Two lines of the batch have the same id.", AS_BEFORE},
+	{"invalid_input_file", BY_PROTECTION, "The gateway has not checked this file's lines as a batch of this key.",
+		"400", "Upload the batch's input file again, with this key and the purpose `batch`."},
+	{"unknown_provider", BY_OPERATOR, "No configured provider of this name stores such files for the key.", "400",
+		"In `X-Gateway-Provider`, name a provider that stores files of this API, and serves a model "
+		"that this key may use."},
+	{"too_many_files", BY_PROTECTION, "The request names more files than the gateway looks up.", "400",
+		"Name at most 1,024 files, all at one credential."},
+	{"files_apart", BY_PROVIDER, "The files are at different credentials, so no provider could read them all.",
+		AS_BEFORE},
+	{"file_not_found", BY_PROTECTION, "The file's id was not given to this workspace.", "404",
+		"Use an id of this workspace."},
+	{"batch_not_found", BY_PROTECTION, "The batch's id was not given to this workspace.", AS_BEFORE},
+	{"batch_not_booked", BY_PROTECTION, "The batch's cost would be lost if it went now.", "409",
+		"Wait until the batch has ended and the gateway has recorded its cost. Until then, the batch "
+		"cannot be deleted, and its node cannot leave the cluster."},
+	{"credential_gone", BY_OPERATOR, "The credential that made this file or batch is no longer configured.", "410",
+		"Configure the credential that made this file or batch again, and let it serve at least one "
+		"model."},
+};
+
+static const struct error_code of_mcp[] = {
+	{"invalid_message", BY_PROVIDER, "The message is not valid in MCP.", "404, or 400 for the first",
+		"Send a valid message with a listed name. Only receipts and logs have these codes."},
+	{"tool_not_found", BY_PROVIDER, "No MCP server of the project lists this tool for the caller.", AS_BEFORE},
+	{"prompt_not_found", BY_PROVIDER, "No MCP server of the project lists this prompt for the caller.", AS_BEFORE},
+	{"resource_not_found", BY_PROVIDER, "No MCP server of the project lists this resource for the caller.",
+		AS_BEFORE},
+	{"input_unavailable", BY_PROVIDER, "The MCP server needs input that the client has not given.", "400",
+		"The MCP server asked the client for input, and got none. Use a client with the needed "
+		"capability, such as elicitation, and answer within 10 minutes."},
+	{"origin_not_allowed", BY_OPERATOR, "The allowed origins do not include this web page's.", "403",
+		"Extend [`http.allowed_origins`](#web-pages)."},
+	{"too_many_waiting_calls", BY_PROTECTION,
+		"The caller has used up its share of the MCP calls that wait for input.", "429",
+		"Too many calls of your key or team wait for input that an MCP server asked for. Answer some of "
+		"them first."},
+};
+
+static const struct error_code of_admins[] = {
+	{"missing_field", BY_PROTECTION, "The object lacks a field that it needs.", "400",
+		"Add or remove the field in `param`, also in [a model request](providers.md#unknown-fields)."},
+	{"unknown_field", BY_PROTECTION, "The gateway would have to ignore a field that it does not know.", AS_BEFORE},
+	{"immutable_field", BY_PROTECTION, "Other records depend on this field.", "400",
+		"The field cannot be changed, so create a new object."},
+	{"invalid_configuration", BY_PROTECTION, "The gateway does not serve a configuration with errors.", "400",
+		"Correct the listed errors."},
+	{"head_too_long", BY_PROTECTION, "The path at the provider would be longer than the gateway writes.", "400",
+		"Shorten `base_url`, or the tested model's name."},
+	{"key_not_found", BY_OPERATOR, "The admin can see no key with this id.", "404",
+		"Use an id that the admin API lists. For a budget, also check `scope`, `window` and `match`."},
+	{"team_not_found", BY_OPERATOR, "The admin can see no team with this id.", AS_BEFORE},
+	{"workspace_not_found", BY_OPERATOR, "The admin can see no workspace with this id.", AS_BEFORE},
+	{"token_not_found", BY_OPERATOR, "The admin can see no admin token with this id.", AS_BEFORE},
+	{"connection_not_found", BY_OPERATOR, "The admin can see no connection with this id.", AS_BEFORE},
+	{"project_not_found", BY_OPERATOR, "The caller can see no project with this id.", AS_BEFORE},
+	{"deployment_not_found", BY_OPERATOR, "No deployment has this name.", AS_BEFORE},
+	{"recommendation_not_found", BY_OPERATOR, "The admin can see no recommendation with this id.", AS_BEFORE},
+	{"account_not_found", BY_OPERATOR, "No such account is connected.", AS_BEFORE},
+	{"version_not_found", BY_OPERATOR, "No such version is stored.", AS_BEFORE},
+	{"node_not_found", BY_OPERATOR, "The cluster has no such node.", AS_BEFORE},
+	{"person_not_found", BY_OPERATOR, "The admin can see no such person.", AS_BEFORE},
+	{"budget_not_found", BY_OPERATOR, "No such budget is set.", AS_BEFORE},
+	{"content_not_kept", BY_OPERATOR, "The workspace's retention does not store this content.", "404",
+		"Set `retention.store_prompts` or `store_responses`."},
+	{"config_changed", BY_PROTECTION, "The change would overwrite one that the admin has not seen.", "409",
+		"The configuration has changed since you read it. Read it again, and repeat your change with "
+		"the new `version`."},
+	{"config_unconfirmed", BY_PROTECTION, "No majority of the cluster has confirmed the change.", "503",
+		"No [majority](cluster.md#shared-configuration) of the cluster confirmed the change, so it may "
+		"or may not have taken effect. Read the configuration, and repeat the change if it is missing."},
+	{"voters_unchanged", BY_PROTECTION, "The cluster could not agree on its new voters.", "503",
+		"Retry, or start the missing [voters](cluster.md#voters)."},
+	{"payment_not_copied", BY_PROTECTION, "A payment would be lost if this node left.", "409",
+		"The node cannot leave the cluster, because no other node has its last "
+		"[payment](cluster.md#payments-and-alerts). Retry when it reaches another node."},
+	{"secret_not_found", BY_OPERATOR, "No key that the admin can see has this secret.", "404",
+		"Check the secret, or your [rights](budgets.md#finding-a-secret)."},
+	{"no_webhook", BY_OPERATOR, "No webhook for alerts is configured.", "409", "First set `alerts.webhook_url`."},
+	{"config_read_only", BY_OPERATOR, "The operator has not let the gateway write its configuration.", "409",
+		"Edit the file, and reload."},
+	{"declared_in_config", BY_OPERATOR,
+		"The configuration file declares this object, so only the file may change it.", AS_BEFORE},
+	{"already_set_up", BY_OPERATOR, "The gateway has its first provider already.", "409",
+		"Add further providers with `PATCH /admin/config`."},
+	{"already_exists", BY_PROTECTION, "Another object has this id.", "409",
+		"Choose another id, secret or reference, or [take over a deleted workspace's "
+		"data](budgets.md#deleting-a-workspace)."},
+	{"id_was_used", BY_PROTECTION, "A new workspace must not get a deleted one's data by accident.", AS_BEFORE},
+	{"balance_left", BY_PROTECTION, "The workspace's money would be lost with it.", "409",
+		"Add `?force=true` to delete the workspace with its money."},
+	{"already_decided", BY_OPERATOR, "An admin has decided on this recommendation already.", "409",
+		"Decide only open recommendations, and undo only decided ones."},
+	{"not_decided", BY_OPERATOR, "No admin has decided on this recommendation yet.", AS_BEFORE},
+	{"setting_changed", BY_PROTECTION, "The setting has changed since the recommendation was made.", "409",
+		"To [apply or undo a recommendation](receipts.md#applying-and-undoing), repeat the request with "
+		"`?manual=true`, which only records your decision, and then change the setting yourself. For "
+		"`PATCH /admin/config`, correct the change's `path`, or edit the file."},
+	{"cannot_edit", BY_PROTECTION, "The gateway cannot make this change in the file safely.", AS_BEFORE},
+	{"cannot_undo", BY_PROTECTION, "The gateway cannot take this change back safely.", AS_BEFORE},
+	{"busy", BY_PROTECTION, "The gateway makes as many reports or replays as it can at once.", "503",
+		"Retry when another [replay](receipts.md#what-if) ends."},
+	{"precondition_failed", BY_PROTECTION, "The object has changed since the admin read it.", "412",
+		"Read the object again, and repeat your change with its new `ETag`."},
+	{"overlap_running", BY_PROTECTION, "A rotation would end a secret that was promised more time.", "409",
+		"Wait until the earlier rotation's overlap is over, end it, or rotate without one."},
+	{"in_use", BY_PROTECTION, "Other objects depend on this one.", "409",
+		"First change or remove what the message names, or [force the "
+		"removal](operations.md#removing-what-is-in-use)."},
+	{"needs_newer_release", BY_PROTECTION, "This release could not enforce a setting of the object.", "409",
+		"Upgrade this node, since the object has [a setting that this release cannot "
+		"enforce](operations.md#settings-of-a-newer-release)."},
+	{"derived_from_team", BY_OPERATOR, "The team's settings decide those of its people's key.", "409",
+		"Change the team, not [its people's key](teams.md#a-rule-that-names-a-team)."},
+	{"key_not_renewable", BY_OPERATOR, "The personal key has stopped working, or belongs to another workspace.",
+		"409",
+		"The personal key has stopped working, or is of another workspace or of a team that you have "
+		"left. Make a new one."},
+	{"key_revoked", BY_OPERATOR, "The key has been revoked for good.", "409",
+		"Create another; revocation is permanent."},
+	{"too_many", BY_PROTECTION, "The store has as many objects of this kind as it holds.", "409",
+		"Delete objects, or make this one smaller. The store takes 2,000,000 keys, 2,000,000 settings "
+		"of people, and 100,000 objects of each other kind. A project may have 256 endpoints, a key or "
+		"team 16,384 tags, and any object 512 KiB. A limited admin must also stay within their "
+		"[share](operations.md#shares)."},
+	{"too_large", BY_PROTECTION, "The object is larger than the store holds.", AS_BEFORE},
+	{"too_many_changes", BY_PROTECTION,
+		"The admin has used up their share of the audit log or of the memory for changes.", "429",
+		"Retry later. As a limited admin, you have used up your [share](operations.md#shares) of the "
+		"audit log, or of the memory for old settings that open calls still use. Or the patterns of 16 "
+		"of your changes are still being compiled."},
+	{"secret_required", BY_PROTECTION, "A stored secret must not go to another address than it was given for.",
+		"400",
+		"Send the [headers' values](projects.md#headers-are-secrets) again. A project's stored secret "
+		"is kept only for the name, URLs and issuer that it was set with."},
+	{"not_testable", BY_PROTECTION, "A project of this kind has no upstream to test.", "409",
+		"Test only MCP and HTTP projects."},
+	{"no_provider", BY_OPERATOR, "No configured provider fits the connection.", "409",
+		"First configure the connection's provider, region and a model."},
+	{"no_model", BY_OPERATOR, "No configured model fits the connection.", AS_BEFORE},
+	{"not_everywhere", BY_PROTECTION, "A worker thread could not apply the stored change.", "503",
+		"Repeat the change. It is stored, but a worker thread lacked the memory to apply it."},
+	{"receipts_expired", BY_OPERATOR, "The sum needs receipts that are older than the retention.", "409",
+		"The sum needs receipts that have been erased. Ask for later days, or for a "
+		"[statement](budgets.md#statements) in UTC without filters or the parameter `then`. Raising "
+		"`retention.receipts_days` helps only future reports."},
+	{"range_too_large", BY_PROTECTION, "The report needs more rows than the gateway sums at once.", "503",
+		"Ask for fewer days, or one workspace's people."},
+};
+
+static const struct error_code of_http[] = {
+	{"request_line_invalid", BY_PROTECTION, "The request line is not HTTP.", "400",
+		"Send valid HTTP/1.1, with a path from `/` and one `Host`."},
+	{"status_line_invalid", BY_PROTECTION, "An upstream's status line is not HTTP.", AS_BEFORE},
+	{"target_invalid", BY_PROTECTION, "The request's target is not a valid path.", AS_BEFORE},
+	{"header_invalid", BY_PROTECTION, "A header is not valid in HTTP.", AS_BEFORE},
+	{"header_folded", BY_PROTECTION, "A folded header could be read in two ways.", AS_BEFORE},
+	{"host_missing", BY_PROTECTION, "The request names no host.", AS_BEFORE},
+	{"host_repeated", BY_PROTECTION, "The request names two hosts.", AS_BEFORE},
+	{"host_invalid", BY_PROTECTION, "The request's host is not valid.", AS_BEFORE},
+	{"content_length_invalid", BY_PROTECTION, "The body's length is not a number.", "400",
+		"Send either one decimal `Content-Length` or valid chunks."},
+	{"content_length_repeated", BY_PROTECTION, "The body has two lengths.", AS_BEFORE},
+	{"transfer_encoding_repeated", BY_PROTECTION, "The body has two transfer codings.", AS_BEFORE},
+	{"framing_ambiguous", BY_PROTECTION, "The body has both a length and chunks.", AS_BEFORE},
+	{"chunk_invalid", BY_PROTECTION, "A chunk of the body is not valid.", AS_BEFORE},
+	{"head_timeout", BY_PROTECTION, "The request's headers have held a connection for too long.", "408",
+		"Send faster, or set a higher `http.head_timeout_ms` or "
+		"[`http.body_timeout_ms`](operations.md#request-bodies)."},
+	{"body_timeout", BY_PROTECTION, "The body has held its room for too long.", AS_BEFORE},
+	{"expectation_unknown", BY_PROTECTION, "The gateway cannot meet this expectation.", "417",
+		"Expect only `100-continue`."},
+	{"connections_per_ip", BY_PROTECTION, "The address has used up its share of the connections.", "429",
+		"Reuse connections, or raise `http.max_connections_per_ip`."},
+	{"head_too_large", BY_PROTECTION, "The request's headers are larger than the gateway holds.", "431",
+		"Send less, or raise `http.max_head_bytes` or `http.max_headers`."},
+	{"headers_too_many", BY_PROTECTION, "The request has more headers than the gateway holds.", AS_BEFORE},
+	{"method_unknown", BY_PROTECTION, "The gateway does not know this method.", "501",
+		"Use a listed method, and no transfer coding but `chunked`."},
+	{"transfer_encoding_unsupported", BY_PROTECTION,
+		"The gateway cannot find the end of a body in this transfer coding.", AS_BEFORE},
+	{"connections_exhausted", BY_PROTECTION, "The gateway has as many connections as it holds.", "503",
+		"Retry, or raise `http.max_connections` or `RLIMIT_NOFILE`."},
+	{"version_unsupported", BY_PROTECTION, "The gateway does not speak this version of HTTP.", "505",
+		"Use HTTP/1.1 or HTTP/1.0."},
+	{"http2_unsupported", BY_PROTECTION, "The gateway does not speak HTTP/2.", AS_BEFORE},
+};
+
+#define CODES(table) table, sizeof(table) / sizeof((table)[0])
+
+const struct error_section error_sections[] = {
+	{"Request", NULL, CODES(of_requests)},
+	{"Access, limits and money", NULL, CODES(of_access)},
+	{"Provider and gateway", NULL, CODES(of_providers)},
+	{"Files and batches", NULL, CODES(of_batches)},
+	{"MCP", "These are wrapped in a [JSON-RPC error](mcp.md#errors).", CODES(of_mcp)},
+	{"Admin API", NULL, CODES(of_admins)},
+	{"HTTP", NULL, CODES(of_http)},
+	{0},
+};
+
+/* Prints one row for a code and those after it that share its advice, and returns how many these are. */
+static size_t print_advice(struct text *page, const struct error_code *codes, size_t count_left)
+{
+	size_t count = 1;
+
+	text_append(page, "| `", slice_of_string(codes->code), "`");
+	for (; count < count_left && !codes[count].advice; count++)
+		text_append(page, ", `", slice_of_string(codes[count].code), "`");
+	text_append(page, " | ", slice_of_string(codes->status), " | ", slice_of_string(codes->advice), " |\n");
+	return count;
+}
+
+void error_codes_print(struct text *page)
+{
+	for (const struct error_section *section = error_sections; section->heading; section++) {
+		text_append(page, "\n### ", slice_of_string(section->heading), "\n\n");
+		if (section->preface)
+			text_append(page, slice_of_string(section->preface), "\n\n");
+		text_append(page, "| Code | Status | What to do |\n|---|---|---|\n");
+		for (size_t at = 0; at < section->code_count;)
+			at += print_advice(page, &section->codes[at], section->code_count - at);
+	}
+	text_append(page, "\n");
+}
