@@ -1,3 +1,8 @@
+/*
+ * The receipt of an interrupted call lacks the routing's details and earlier attempts, and its latency ends at the last
+ * estimate. A realtime response is charged its prompt. If an upgrade's old process dies, the new one books them at
+ * once.
+ */
 #include "store/interim.h"
 
 #include <assert.h>

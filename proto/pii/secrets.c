@@ -1,4 +1,8 @@
-/* The deciders for API keys, by their prefix or the name that they are assigned to. */
+/*
+ * The deciders for API keys, by their prefix or the name that they are assigned to.
+ *
+ * A UUID counts as a secret only after a name such as `api_key` or `token`.
+ */
 #include "proto/pii/internal.h"
 
 #include <assert.h>

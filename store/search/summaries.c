@@ -1,3 +1,7 @@
+/*
+ * The sums stay for 430 days. If a workspace has over 262,144 of them on one day, a statement that needs that day gets
+ * 409 receipts_expired.
+ */
 #include "store/search/summaries.h"
 
 #include <errno.h>

@@ -1,6 +1,9 @@
 /*
  * /admin/alerts: from which percentage of a budget on, and where, each workspace is told. A change is one of the
  * workspace's `alerts`, and takes its way. Any webhook can be tested, and a node lists what it has sent.
+ *
+ * A test is tried once, for up to 20 s. A worker thread delivers two tests at a time for a webhook, and four for all
+ * teams of a workspace.
  */
 #include "route/admin/api/admin.h"
 

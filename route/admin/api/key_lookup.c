@@ -1,4 +1,9 @@
-/* POST /admin/keys/lookup: whose a secret is, for the hour in which one has leaked. */
+/*
+ * POST /admin/keys/lookup: whose a secret is, for the hour in which one has leaked.
+ *
+ * After 30 misses in a minute, a node answers that admin's lookups with 429 for a minute. Their other requests still
+ * work, and an admin of the whole gateway has no such limit.
+ */
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"

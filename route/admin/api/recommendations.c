@@ -4,6 +4,10 @@
  * A change through the admin API is stored in one batch with its decision. A change of the file cannot be, so it takes
  * four steps: the editor plans it, the decision is stored as unconfirmed, the editor makes it, and the decision is
  * confirmed. An unconfirmed decision counts only while its change is in effect, so any step may be the last.
+ *
+ * The audit log gets recommendation.apply, .dismiss or .undo, and .prepare_apply or .prepare_undo before the file is
+ * replaced. `cheaper_model`, `prompt_cache`, `wide_key` and `budget_runs_out` are only marked as applied if the file
+ * cannot be changed, or not by this role.
  */
 #include "route/admin/api/report.h"
 

@@ -1,4 +1,9 @@
-/* Simple requests that name an expensive model. A trial of shadow calls comes before the rule that moves them. */
+/*
+ * Simple requests that name an expensive model. A trial of shadow calls comes before the rule that moves them.
+ *
+ * A routing rule applies to all keys. So none is recommended while any key may use the old model but not the new one,
+ * since that key would get 403.
+ */
 #include "route/admin/recommendations/rules_savings.h"
 #include "route/admin/recommendations/rules_substitute.h"
 

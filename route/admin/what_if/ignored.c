@@ -1,4 +1,10 @@
-/* The changes in a posted configuration whose effect a replay does not show, or not all of it. */
+/*
+ * The changes in a posted configuration whose effect a replay does not show, or not all of it.
+ *
+ * Settings that took the default of an environment variable are listed too, since the running gateway may have another
+ * value. Listeners, TLS, logs, telemetry, sinks, the cluster, guardrails, alerts and endpoint schemas have no effect on
+ * a replay.
+ */
 #include "route/admin/what_if/what_if.h"
 
 #include "route/control/tenancy/tenant_index.h"

@@ -1,3 +1,9 @@
+/*
+ * A hit stays a hit unless the new configuration turns the cache off for it. The replay adds no repeat at a failed
+ * deployment, and leaves shadow requests alone. A client's retries are separate requests, and rejections without a
+ * receipt are missing. A receipt without inputs keeps its status and model, and only its tokens are priced again. One
+ * of images, audio or an unknown model keeps its cost.
+ */
 #include "route/admin/what_if/replay.h"
 
 #include "route/serve/model/cache/cache.h"

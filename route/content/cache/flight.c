@@ -1,4 +1,10 @@
-/* The messages of single-flight: see flight.h. Each section below runs on a different shard. */
+/*
+ * The messages of single-flight: see flight.h. Each section below runs on a different shard.
+ *
+ * Followers reserve tokens and money like any request, and get both back. A slow follower delays nobody. A stream is
+ * shared up to 32 MiB, even if it is too large or unsound to be stored. An error is not shared. If the leader's client
+ * leaves, its receipt has the status 499 and the cost.
+ */
 #include "route/content/cache/flight.h"
 
 #include <assert.h>

@@ -1,3 +1,7 @@
+/*
+ * Pieces overlap by 200 characters. The table of remembered pieces takes up to a 64th of the node's RAM, and at most
+ * 128 MiB.
+ */
 #include "route/content/guardrails/hook_check.h"
 
 #include "route/content/guardrails/spelling.h"

@@ -1,4 +1,9 @@
-/* See restored.h. A value of the memo is a list of hashes, so a mix of two that are written at once is one too. */
+/*
+ * See restored.h. A value of the memo is a list of hashes, so a mix of two that are written at once is one too.
+ *
+ * Each running node stores the keyed hashes. With `retention.conversation_store: false`, only the process that restored
+ * the values has them. A word of fewer than 12 letters is left out.
+ */
 #include "route/content/guardrails/restored.h"
 
 #include "core/seeded_hash.h"

@@ -1,4 +1,9 @@
-/* See thoughts.h. What is sealed after the mark is the signature, a NUL and the thought. */
+/*
+ * See thoughts.h. What is sealed after the mark is the signature, a NUL and the thought.
+ *
+ * A sealed block is put back without a scan. All other reasoning is scanned and can be blocked, so a client cannot hide
+ * a text behind a forged signature.
+ */
 #include "route/content/guardrails/thoughts.h"
 
 #include "core/search.h"

@@ -1,4 +1,10 @@
-/* A queue of entries beside an array of their sign bits: see index.h. */
+/*
+ * A queue of entries beside an array of their sign bits: see index.h.
+ *
+ * A question whose entry has expired or was evicted never hits, but stays until a lookup or a purge removes it. Beyond
+ * about cache.max_bytes in all, the oldest are evicted. Stored questions work with the table and with the encoder, so
+ * either may be used after a restart.
+ */
 #include "route/content/semantic/index.h"
 
 #include "core/seeded_hash.h"

@@ -1,4 +1,9 @@
-/* Strict terms must be equal, shared terms in the same order, and the remaining words harmless. */
+/*
+ * Strict terms must be equal, shared terms in the same order, and the remaining words harmless.
+ *
+ * With a provider's model, or with the encoder in English, questions of up to 48 words may also differ in their
+ * phrasing, as "How do I cancel?" and "I'd like to cancel" do.
+ */
 #include "route/content/semantic/vetoes.h"
 
 #include "route/content/semantic/question_vetoes.h"

@@ -1,4 +1,11 @@
-/* Upper bounds of prompts: see budget_bound.h. */
+/*
+ * Upper bounds of prompts: see budget_bound.h.
+ *
+ * Images raise a prompt's bound no further than to the context window. A file, an earlier response's audio, a remote
+ * URL of audio or video, or a resumption token counts as the whole window, once for the whole prompt. If the window is
+ * unknown, an exact limit needs a count or unbounded_reserve_usd. Rates for longer cache writes and audio apply only if
+ * the request uses them.
+ */
 #include "route/metering/money/budget_bound.h"
 
 #include "proto/llm/chat/chat.h"

@@ -1,3 +1,8 @@
+/*
+ * A run's money must cover a call's reservation as if it had no free tokens. The model calls that the semantic cache
+ * makes for a call count in max_calls, and MCP requests other than tool calls do not. A call takes a second round trip
+ * if the run cannot pay for its whole output, or if its reservation grows later.
+ */
 #include "route/metering/runs/claim.h"
 
 #include "core/kconfig.h"

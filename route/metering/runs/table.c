@@ -1,3 +1,4 @@
+/* If the file has a wrong header or length, all runs start from zero, with a warning. */
 #include "route/metering/runs/table.h"
 
 #include "core/rand.h"

@@ -1,4 +1,9 @@
-/* From a low balance to a transaction: see auto_reload.h. */
+/*
+ * From a low balance to a transaction: see auto_reload.h.
+ *
+ * Unaccounted money counts against the threshold only when it has caused a refusal. A request that is merely too large
+ * for the balance causes no top-up.
+ */
 #include "route/outputs/notify/auto_reload.h"
 
 #include "core/clock.h"

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+/* The alert about personal keys has their count and earliest expiry, and names the first few with their owners. */
 enum { NAMED_PEOPLE_MAX = 10, PERSONAL_NOTICE_DAYS = 3 };
 
 static const struct workspace_settings *workspace_of(const struct watch_turn *turn, const struct key_settings *key)

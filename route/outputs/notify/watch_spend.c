@@ -17,6 +17,7 @@
 
 #include <stdlib.h>
 
+/* An alert names no key if none has spent at this node, or if its workspace or team has more keys than this. */
 enum { RANKED_KEYS_MAX = 10000, ALL_DAYS = 0 };
 
 struct spender {

@@ -1,4 +1,10 @@
-/* One query: whether the table may answer it, what it lacks of absent nodes, and the answer. One timeout covers all. */
+/*
+ * One query: whether the table may answer it, what it lacks of absent nodes, and the answer. One timeout covers all.
+ *
+ * The table gives the same roles, formats and figures as the nodes. But receipts with one timestamp may come in another
+ * order, and a sum by user has the latest name among its receipts. The nodes answer if this node is stopping, if a dead
+ * node has never written to the table, and for a cursor of theirs.
+ */
 #include "route/outputs/sinks/history_sql.h"
 
 #include "core/clock.h"

@@ -9,6 +9,9 @@
  *
  * A node of a cluster writes each row under its id, since its replacement may get its name. It also writes each under
  * its name, by which a node that is down is judged.
+ *
+ * Besides the fields, a row has `error_code` and `guardrail` for those filters, the sender's `node_id`, and the encoded
+ * `record`.
  */
 #include "route/outputs/sinks/transport.h"
 

@@ -1,6 +1,10 @@
 /*
  * From a server's URL to the URL at which a caller consents: its 401, its metadata (RFC 9728), its issuer's (RFC 8414),
  * and a registration (RFC 7591). The fallbacks are those of MCP's official SDKs. See flow.h.
+ *
+ * The scope is identity.scope, or that of the server's 401, or its scopes_supported. If the server's URL has https,
+ * every URL that discovery finds must have it too. The metadata is read at identity.issuer if the server announces that
+ * issuer or one of the same origin, and otherwise where the server says.
  */
 #include "route/serve/accounts/flow.h"
 

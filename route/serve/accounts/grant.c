@@ -1,4 +1,10 @@
-/* The requests to an issuer's token endpoint (RFC 6749, sections 4.1.3 and 6): see flow.h. */
+/*
+ * The requests to an issuer's token endpoint (RFC 6749, sections 4.1.3 and 6): see flow.h.
+ *
+ * A caller is disconnected if the issuer refuses a renewal with an `error` that is `invalid_grant` or contains
+ * `refresh_token`, under any status below 500 except 408 and 429. After any other refusal the tokens are kept, and
+ * calls retry the renewal at least once a minute.
+ */
 #include "route/serve/accounts/flow.h"
 
 #include "route/provider_auth/slot.h"

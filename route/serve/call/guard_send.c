@@ -1,4 +1,8 @@
-/* Sends the questions of a hook's turn from the call's shard, several at a time: see guard_turn.h. */
+/*
+ * Sends the questions of a hook's turn from the call's shard, several at a time: see guard_turn.h.
+ *
+ * Requests to hooks and services may use half of the process's file descriptors, up to 32,768.
+ */
 #include "route/serve/call/guard_turn.h"
 
 #include "route/outputs/notify/webhook.h"

@@ -1,4 +1,10 @@
-/* /v1/me/accounts and /oauth: a caller lists, connects and disconnects their own accounts at MCP servers. */
+/*
+ * /v1/me/accounts and /oauth: a caller lists, connects and disconnects their own accounts at MCP servers.
+ *
+ * A link works only with its cookie, so nobody else can use it. Each server has its own callback, so that none can get
+ * another's code. A code is refused at another path than was asked for, with an `iss` of another issuer, or without the
+ * `iss` that the issuer has announced.
+ */
 #include "route/serve/local/holder.h"
 
 #include "core/base64.h"

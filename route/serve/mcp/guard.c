@@ -2,6 +2,9 @@
  * The guardrails. Every message passes step_mcp_guard(), and later steps take what a server gets only from what that
  * has left: `asked`, `guarded_uri` and `answer`. These are checked as a model's call of a function, which the walk of
  * requests knows. The response has a walk of its own, since nearly all of it is the server's text.
+ *
+ * Of a result, no image, audio or blob is scanned. A `tool_call` hook is asked only about tools/call. If a legacy
+ * client's answer is blocked, the client gets 422, and the server's question ends with an error.
  */
 #include "route/serve/mcp/call.h"
 

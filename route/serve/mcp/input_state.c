@@ -1,6 +1,9 @@
 /*
  * Questions to a client of 2026-07-28: see input.h. The `requestState` that it gets is always the gateway's. It is
  * bound to the request, expires, and holds either the server's own state or the address of the call that waits.
+ *
+ * It is valid for an hour, with the same key, tool and arguments. At a legacy server, the retry gets the result, but no
+ * progress or log messages.
  */
 #include "route/serve/mcp/input.h"
 

@@ -1,4 +1,9 @@
-/* The table of methods, and the small ones among those that the gateway answers itself. */
+/*
+ * The table of methods, and the small ones among those that the gateway answers itself.
+ *
+ * Clients are told of tools, prompts, resources, completions and logging, whatever the servers have, and get log
+ * messages from the level that they asked for.
+ */
 #include "route/serve/mcp/input.h"
 
 #include "route/serve/mcp_servers/greeting.h"

@@ -1,4 +1,11 @@
-/* What the client gets: one JSON-RPC response, as a body or as the last event of a stream. */
+/*
+ * What the client gets: one JSON-RPC response, as a body or as the last event of a stream.
+ *
+ * Faults of the protocol have the status 400: a body that is not JSON (-32700) or not one message (-32600), a header
+ * that contradicts it (-32020), an unknown version (-32022), and bad params (-32602). An unknown method has 404. A
+ * legacy client gets 200 for the last two. An unknown tool, prompt, resource or cursor gets -32602 within a 200, or
+ * -32002 for a legacy client's resource.
+ */
 #include "route/serve/mcp/input.h"
 
 #include "route/providers/dialects/mcp.h"

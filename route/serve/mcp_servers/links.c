@@ -1,3 +1,7 @@
+/*
+ * A key that may use the server's resources can read a marked URI, subscribe to it, or pass it to that server as an
+ * argument. Guardrails check the marked URI, and deny patterns check both forms.
+ */
 #include "route/serve/mcp_servers/links.h"
 
 #include "core/buffer.h"

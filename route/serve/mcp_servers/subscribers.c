@@ -1,3 +1,4 @@
+/* All live nodes remember a legacy client's subscriptions, until it has had no stream for a day. */
 #include "route/serve/mcp_servers/subscribers.h"
 
 #include "core/clock.h"

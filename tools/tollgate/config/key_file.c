@@ -1,3 +1,9 @@
+/*
+ * `init` replaces the lines of the variables that it writes, and keeps the others. If several lines set a variable, the
+ * last one counts. A provider's key is encrypted into the configuration instead with --output, or if it has other
+ * characters than letters, digits and `-_.+/=:`. The file also wins over a variable ending in _API_KEY that holds the
+ * file's TOLLGATE_APP_KEY, as in a shell that is set up for clients.
+ */
 #include "tools/tollgate/config/key_file.h"
 
 #include "route/settings/small_file.h"

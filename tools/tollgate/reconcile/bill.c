@@ -1,4 +1,9 @@
-/* The rows are read twice: first to learn how they write dates and numbers, and then to add them up. */
+/*
+ * The rows are read twice: first to learn how they write dates and numbers, and then to add them up.
+ *
+ * The rows of a day are added up, and a total that matches its rows is left out. The file may have commas, semicolons
+ * or tabs, and a title above its header. It may be in UTF-8 or, outside the container image, in UTF-16 or Windows-1252.
+ */
 #include "tools/tollgate/reconcile/bill.h"
 
 #include "core/text.h"

@@ -1,3 +1,8 @@
+/*
+ * Sums all receipts of the chosen days, which are downloaded with those of other providers. A batch's line counts on
+ * the day when it was booked. Tokens of embeddings, images and audio count only if the provider's report lists their
+ * model. Prompt tokens include cache reads and writes.
+ */
 #include "tools/tollgate/reconcile/receipt_sums.h"
 
 #include "core/array.h"

@@ -1,3 +1,7 @@
+/*
+ * After 408, 409, 429 or 5xx, it waits as long as the provider asks, up to two minutes. It tries a page six times at
+ * most. --ca and --insecure apply only to the gateway, and not to the provider.
+ */
 #include "tools/tollgate/reconcile/report_request.h"
 
 #include "core/redact.h"

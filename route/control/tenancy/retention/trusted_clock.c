@@ -1,3 +1,7 @@
+/*
+ * The trusted time advances at most 12.5 % faster than the running time. While the clock is ahead of it, expired
+ * content stays on disk but cannot be read, and what is written meanwhile expires late by as much.
+ */
 #include "route/control/tenancy/retention/trusted_clock.h"
 
 #include <sys/param.h>

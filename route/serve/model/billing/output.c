@@ -1,3 +1,8 @@
+/*
+ * The output that a call reserves, and its cap. Output counts `n` or `best_of` times, whichever is larger, for each
+ * prompt in a list. A limit of 0 is ignored. Under an exact limit, a batch's line without a limit, for a model whose
+ * longest output is unknown, is capped at reserve_output_tokens.
+ */
 #include "route/serve/model/billing/output.h"
 
 #include "route/serve/attempt/defaults.h"

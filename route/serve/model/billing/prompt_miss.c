@@ -1,3 +1,8 @@
+/*
+ * A turn is expected to read what the previous one read or wrote, up to its own length, or the whole previous prompt
+ * where the provider caches unasked. A turn is skipped if its usage is an estimate, or adds up several prompts after a
+ * web search or a compaction. A node remembers up to 32,768 conversations.
+ */
 #include "route/serve/model/billing/prompt_miss.h"
 
 #include "route/metering/money/hourly.h"

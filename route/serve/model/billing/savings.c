@@ -1,3 +1,9 @@
+/*
+ * Routing saves nothing if the request fails, its client leaves or a price is missing. savings_vs_default_usd is
+ * another figure: it compares any request that a provider served with the baseline, and is 0 for images and audio, and
+ * if the caller paid. If the cache serves a request that the gateway itself made, the amount is both a saving and a
+ * cost, so the two cancel. Of embeddings that are cached in part, the cached texts count as saved.
+ */
 #include "route/serve/model/billing/savings.h"
 
 #include "route/serve/model/billing/cost.h"

@@ -218,6 +218,12 @@ void unfinished_note_pause(struct model_call *call)
 
 /* ---- the wait ---- */
 
+/*
+ * A model that has sent nothing, and is not known to reason for minutes, gets only the usual timeouts, and a stop waits
+ * for no call that is read on. A call that is in the way of others is ended after WAIT_IN_THE_WAY_NS, and its hidden
+ * reasoning is booked at 100 tokens a second. A key or a person gets that three times in a row, and then once in eight
+ * hours.
+ */
 #define WAIT_MAX_NS (3600 * NS_PER_S)
 #define WAIT_IN_THE_WAY_NS (5 * NS_PER_S)
 
