@@ -223,15 +223,18 @@ static void note_run(const struct receipt *receipt, struct interrupted_call **of
 static bool append_interrupted(struct journal *journal, struct receipt *receipt, struct interrupted_call **of_runs)
 {
 	char *room = journal_reserve(journal, RECEIPT_BYTES_MAX);
+	const bool has_ended = receipt->status != 0;
 
-	receipt->status = 500;
-	receipt->error = (struct receipt_error){.code = SLICE("interrupted"),
-		.message = SLICE("The gateway crashed during this call, so its cost is an estimate.")};
-	receipt->tokens_estimated = receipt->cost_incomplete = true;
+	if (!has_ended) {
+		receipt->status = 500;
+		receipt->error = (struct receipt_error){.code = SLICE("interrupted"),
+			.message = SLICE("The gateway crashed during this call, so its cost is an estimate.")};
+		receipt->tokens_estimated = receipt->cost_incomplete = true;
+	}
 	if (!room)
 		return false;
 	journal_append(journal, (size_t)receipt_encode(receipt, room, RECEIPT_BYTES_MAX));
-	if (of_runs && receipt->run.size)
+	if (of_runs && receipt->run.size && !has_ended)
 		note_run(receipt, of_runs);
 	return true;
 }

@@ -1,7 +1,8 @@
 /*
  * Interim receipts: what a shard's running calls get if their process dies. They lie in a mapped file beside the
  * shard's journal, so writing one takes no system call. Whoever takes over that journal appends those whose request has
- * no receipt in the database. So each is booked once, wherever either process dies.
+ * no receipt in the database. So each is booked once, wherever either process dies. One with a status is the final
+ * receipt of a call that found the journal full, and is booked as it is.
  *
  *   file:  chunks of 512 bytes; the first has magic, version, the machine's boot, and how many chunks were ever used
  *   chunk: u32 next chunk, u32 the record's size (0 but in its first chunk), u64 its checksum, 496 bytes of it

@@ -412,6 +412,31 @@ static void syncs_the_journal_while_commits_fail(void **state)
 	remove_tree(world.dir);
 }
 
+static void books_a_receipt_that_waited_for_the_journal_as_it_is(void **state)
+{
+	struct store_query query = {.kind = STORE_QUERY_BY_ID, .request_id = test_id(1)};
+	struct world world = make_world();
+	struct receipt receipt;
+
+	(void)state;
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	test_receipt(&receipt, 1);
+	assert_int_not_equal(interims_put(store_interims(world.store, &world.shards[0]), &receipt, 0), 0);
+	store_close(world.store);
+	close_shards(&world);
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	ask(&world, &query);
+	assert_int_equal(query.result, 0);
+	assert_false(slice_contains(slice_of(query.json, query.json_size), SLICE("interrupted")));
+	assert_true(store_counts(world.store).spend_nusd == test_cost(1) + 10);
+	store_query_fini(&query);
+	store_close(world.store);
+	close_shards(&world);
+	remove_tree(world.dir);
+}
+
 static void refuses_a_second_user(void **state)
 {
 	struct world world = make_world();
@@ -715,6 +740,7 @@ int main(void)
 		cmocka_unit_test(completes_tickets_when_synced),
 		cmocka_unit_test(keeps_all_while_the_disk_refuses),
 		cmocka_unit_test(syncs_the_journal_while_commits_fail),
+		cmocka_unit_test(books_a_receipt_that_waited_for_the_journal_as_it_is),
 		cmocka_unit_test(refuses_a_second_user),
 		cmocka_unit_test(says_when_the_journal_is_full),
 		cmocka_unit_test(stays_writable_when_an_emptied_journal_turns),

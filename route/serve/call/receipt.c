@@ -198,12 +198,17 @@ static void stored(struct store_ticket *ticket, int result)
 	request_release(call->request);
 }
 
-/* A receipt for which the journal had no room. It holds its request, in whose arena it lies. */
+/*
+ * A receipt for which the journal had no room. It holds its request, in whose arena it lies. Meanwhile it takes the
+ * place of the call's interim receipt, so that the next start books it if this process cannot.
+ */
 struct late_receipt {
 	struct request *request;
 	struct timer retry;
 	struct store_ticket ticket;
 	struct slice record;
+	struct interims *interims;
+	uint32_t place;       /* among those; 0: it has none */
 	unsigned drain_count; /* of its tries during a drain */
 };
 
@@ -223,6 +228,8 @@ static void append_late(struct timer *timer)
 
 	if (result == 0)
 		result = store_append(worker->services->store, worker->shard, &receipt, &late->ticket);
+	if (result >= 0 && late->place)
+		interims_drop(late->interims, late->place);
 	if (result == -EAGAIN && !(atomic_load(&worker->services->draining) && ++late->drain_count > DRAIN_RETRIES))
 		timer_arm(request_timers(late->request), timer, request_now_ns(late->request) + RETRY_NS);
 	else if (result != 0)
@@ -240,7 +247,13 @@ static __attribute__((noinline)) bool append_later(struct call *call)
 		return false;
 	*late = (struct late_receipt){.request = request,
 		.ticket = {.shard = request->worker->shard, .done = late_stored},
-		.record = slice_of(late + 1, (size_t)size)};
+		.record = slice_of(late + 1, (size_t)size),
+		.interims = interims_of(call)};
+	late->place = late->interims ? interims_put(late->interims, &call->receipt, call->interim.place) : 0;
+	if (!late->place) /* the table is full, so the estimate stays */
+		late->place = call->interim.place;
+	forget_interim_cost(&call->interim);
+	call->interim = (struct call_interim){0};
 	request_hold(request);
 	timer_init(&late->retry, append_late);
 	timer_arm(request_timers(request), &late->retry, request_now_ns(request) + RETRY_NS);

@@ -343,7 +343,7 @@ bool store_writable(const struct store *store)
 struct interims *store_interims(const struct store *store, const struct shard *shard)
 {
 	(void)store, (void)shard;
-	return NULL;
+	return storage.interims;
 }
 
 enum interims_left store_interims_left(const struct store *store)

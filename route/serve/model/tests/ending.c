@@ -2,6 +2,10 @@
 #include "route/serve/model/tests/steps_test.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/held.h"
+#include "store/interim.h"
+
+#include <stdio.h>
+#include <unistd.h>
 
 SPEC(settle_tells_the_cost)
 {
@@ -320,16 +324,50 @@ SPEC(receipt_does_not_hold_a_refusal)
 	storage_syncs(0);
 }
 
+/* The status of the one receipt that a later process would find, or -1. It must fit a chunk: see store/interim.h. */
+static int interim_status(const char *path)
+{
+	struct {
+		uint32_t next, size;
+		uint64_t checksum;
+		char data[496];
+	} chunk;
+	FILE *file = fopen(path, "re");
+	struct receipt receipt;
+	int status = -1;
+
+	assert_int_equal(fseek(file, sizeof(chunk), SEEK_SET), 0);
+	while (fread(&chunk, sizeof(chunk), 1, file) == 1) {
+		if (!chunk.size)
+			continue;
+		assert_int_equal(status, -1);
+		assert_in_range(chunk.size, 1, sizeof(chunk.data));
+		assert_int_equal(receipt_decode(slice_of(chunk.data, chunk.size), &receipt), 0);
+		status = receipt.status;
+	}
+	fclose(file);
+	return status;
+}
+
 SPEC(answer_goes_out_while_the_journal_is_full_and_its_receipt_follows)
 {
+	char path[64];
+
+	snprintf(path, sizeof(path), "/tmp/tollgate-interim-%d", (int)getpid());
+	assert_int_equal(interims_open(&storage.interims, path, 4096), 0);
 	chat("free", CHAT("solo"));
 	storage.unwritable = true;
 	serve(0);
 	assert_answer(200, "Hello");
 	advance_ms(1000);
 	assert_int_equal(storage.receipt_count, 0);
+	assert_int_equal(interim_status(path), 200);
 	storage.unwritable = false;
 	advance_ms(1000);
+	assert_int_equal(interim_status(path), -1);
+	interims_close(storage.interims);
+	storage.interims = NULL;
+	unlink(path);
 	assert_int_equal(storage.receipt_count, 1);
 	assert_contains(storage.receipt_json, "\"model\":\"solo\"");
 	assert_int_equal(storage.receipt.status, 200);
