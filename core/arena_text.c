@@ -4,8 +4,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 enum { FIRST_BYTES = 4096, ESCAPE_BYTES_MAX = 6 /* \u001f */ };
+enum { CLASS_BYTES_MAX = LARGE_LEAST_BYTES << (LARGE_CLASSES - 1) };
 
 size_t iovec_bytes(const struct iovec *pieces, unsigned count)
 {
@@ -33,6 +35,8 @@ bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_byte
 		return false;
 	while (capacity < text->size + more_bytes)
 		capacity *= 2;
+	if (capacity > CLASS_BYTES_MAX) /* Beyond the classes of blocks, a power of two would only waste the bound. */
+		capacity = MAX(2 * text->capacity, (text->size + more_bytes) / 16 * 17);
 	memory = arena_alloc(arena, capacity);
 	if (!memory)
 		return false;

@@ -239,9 +239,9 @@ static bool take_turn(struct holding *holding)
 	struct held_bytes *table = holding->owner.table;
 	uint64_t id = holding->owner.workspace_id ? holding->owner.workspace_id : holding->owner.id;
 	bool is_full = atomic_load(&table->total_bytes) >= atomic_load(&table->max_bytes);
-	atomic_bool *turn = is_full ? &table->last_turn : &table->turns[id % HELD_BUCKETS];
+	atomic_bool *own_turn = &table->turns[id % HELD_BUCKETS], *turn = is_full ? &table->last_turn : own_turn;
 
-	if (!holding->turn && !atomic_exchange(turn, true))
+	if (!holding->turn && !atomic_load(own_turn) && !atomic_exchange(turn, true))
 		holding->turn = turn;
 	return holding->turn != NULL;
 }

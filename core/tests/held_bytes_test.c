@@ -150,6 +150,8 @@ static void test_paid_holdings_take_turns_to_exceed_their_share(void **state)
 	assert_true(holding_take(&second.held, MIB, HELD_BEGUN)); /* what it has in hand */
 	assert_false(holding_take(&second.held, MIB, HELD_ARRIVING));
 	assert_true(holding_reserve(&first.held, 20 * MIB, HELD_BEGUN));
+	assert_true(holding_reserve(&first.held, TOTAL_MIB * MIB, HELD_BEGUN));
+	assert_false(holding_reserve(&second.held, 10 * MIB, HELD_BEGUN)); /* not by the turn beyond the total either */
 	holding_give_all(&first.held);
 	assert_true(holding_reserve(&second.held, 10 * MIB, HELD_BEGUN));
 }
@@ -160,6 +162,9 @@ static void test_a_turn_that_lasts_holds_up_no_other_workspace(void **state)
 
 	(void)state;
 	fill(hogs[0], 1, HELD_BEGUN);
+	other.owner.id++; /* Workspaces in one bucket share a turn. */
+	hogs[1][0] = hogs[1][1] = other;
+	assert_true(holding_take(&hogs[1][0].held, MIB, HELD_BEGUN));
 	fill(hogs[1], 2, HELD_BEGUN);
 	slow.held.is_paid = other.held.is_paid = true;
 	assert_true(holding_reserve(&slow.held, 30 * MIB, HELD_BEGUN));

@@ -54,8 +54,14 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
  * and what is in hand is taken all the same.
  */
 void attempt_await_room(struct attempt *attempt, size_t bytes);
-void attempt_leave_room(
-	struct attempt *attempt); /* for one with `connection.room`, whose large event may have passed */
+/* For one with `connection.room`, whose large event may have passed. */
+void attempt_leave_room(struct attempt *attempt);
+
+/* A stream that is translated to Responses keeps its output, and ends with up to four copies of it. */
+static inline bool attempt_repeats_output(const struct attempt *attempt)
+{
+	return attempt->translates && attempt->request->dialect->chat == &chat_responses;
+}
 
 /* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);

@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 enum { RESPONSE_COPIES = 4, INFLATION_FACTOR = 4 };
+enum { REPEATED_COPIES = 12 }; /* those, and four more both as they are written and as they are sent */
 
 struct answer_room {
 	struct room_wait wait;
@@ -60,6 +61,8 @@ static size_t needed_bytes(const struct attempt *attempt, size_t bytes)
 		return copies * vectors->likely_bytes;
 	while (step < bytes)
 		step += step / 4;
+	if (attempt->state == ATTEMPT_STREAMING && attempt_repeats_output(attempt))
+		return REPEATED_COPIES * step;
 	return RESPONSE_COPIES * step;
 }
 
@@ -90,6 +93,8 @@ void attempt_leave_room(struct attempt *attempt)
 	if (attempt->state != ATTEMPT_STREAMING || attempt->connection.pauses || attempt->request->offloaded ||
 		stream->sse.pending.size + stream->messages.pending.size > STREAM_EVENT_BYTES)
 		return;
+	if (attempt_repeats_output(attempt) && stream->writer.kept.output.size > STREAM_EVENT_BYTES)
+		return; /* its end needs the room */
 	if (!held->turn || held->turn != &held->owner.table->last_turn ||
 		atomic_load(&held->owner.table->total_bytes) < atomic_load(&held->owner.table->max_bytes))
 		holding_unreserve(held);

@@ -46,9 +46,11 @@ static __attribute__((noinline)) void make_room(
 	if (citation)
 		own_bytes += escaped_bytes(citation->address) + escaped_bytes(citation->title) +
 			     escaped_bytes(citation->quote);
-	/* A writer may write anything but an image twice, and escape what it repeats. */
+	/* A writer may write anything but an image twice, and escape what it repeats, unless that is JSON already. */
 	own_bytes *= event->kind == CHAT_EVENT_IMAGE ? 1 : 2;
-	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes * 3 / 2))
+	if (!attempt_repeats_output(attempt) || attempt->stream.writer.open == CHAT_TOOL_CALL)
+		repeated_bytes += repeated_bytes / 2;
+	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes))
 		attempt->stream.written = text_over(out->data, out->capacity);
 	else
 		attempt->stream.writer.kept.no_memory = true;
