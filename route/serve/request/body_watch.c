@@ -4,6 +4,9 @@
  *
  * A body that then lacks room waits apart from its team, like one at its head. So half-read bodies never wait for each
  * other: once a team has only those, one of them is its only holding, which may grow.
+ *
+ * Each body that steps aside leaves room for the next to grow, so those that wait need a bound of their own. Once they
+ * have much, a team's bodies grow one at a time, each until it is whole. Once they have too much, no more may wait.
  */
 #include "route/serve/request/room.h"
 
@@ -14,13 +17,18 @@
 #define TICK_NS NS_PER_S         /* without progress for so long, a body loses its reservation */
 #define STALL_NS (10 * NS_PER_S) /* and for so long, its extra time */
 
+/* Of all that callers may hold: what a workspace's waiting bodies count, and the bytes of all that wait. */
+enum { IN_TURNS_PERCENT = 20, HALF_READ_PERCENT_MAX = 50 };
+
 struct body_watch {
 	struct room_wait room;
 	struct timer tick;
 	size_t whole_bytes; /* the most that it reserves */
 	size_t arrived_bytes, progress_bytes;
+	size_t half_read_bytes; /* its part of its worker's */
 	uint64_t begun_ns, progress_ns;
 	request_resume *when_whole; /* NULL: it is still arriving */
+	atomic_bool *turn;          /* its team's, to grow; NULL: it does not have it */
 	bool waits;
 };
 
@@ -36,10 +44,64 @@ static void note_progress(struct body_watch *watch)
 	watch->progress_ns = request_now_ns(watch->room.request);
 }
 
+static const struct key_settings *key_of(const struct request *request)
+{
+	return request->key ? request->key : request->caller.key;
+}
+
+static bool many_wait(const struct request *request)
+{
+	const struct held_owner owner = waiting_held_owner(request->worker->services, key_of(request));
+	uint64_t bytes, max_bytes = owner.table ? atomic_load(&owner.table->max_bytes) : 0;
+
+	return max_bytes && held_bytes_get(owner.table, owner.id, &bytes) && bytes > max_bytes / 100 * IN_TURNS_PERCENT;
+}
+
+static bool may_wait(const struct body_watch *watch)
+{
+	const struct request *request = watch->room.request;
+	const struct services *services = request->worker->services;
+
+	return watch->turn || !many_wait(request) ||
+	       request->worker->half_read_bytes * services->shard_count <=
+		       atomic_load(&services->held->max_bytes) / 100 * HALF_READ_PERCENT_MAX;
+}
+
+static void count_half_read(struct body_watch *watch, size_t bytes)
+{
+	watch->room.request->worker->half_read_bytes += bytes - watch->half_read_bytes;
+	watch->half_read_bytes = bytes;
+}
+
+static bool may_grow(struct room_wait *room)
+{
+	struct body_watch *watch = container_of(room, struct body_watch, room);
+	const struct request *request = room->request;
+	struct held_owner team;
+	atomic_bool *turn;
+
+	if (watch->turn || room->bytes <= request->held.reserved_bytes || !many_wait(request))
+		return true;
+	team = team_held_owner(request->worker->services, key_of(request));
+	turn = &team.table->turns[seeded_hash(team.id, SLICE(" body")) % HELD_BUCKETS];
+	if (!atomic_exchange(turn, true))
+		watch->turn = turn;
+	return watch->turn != NULL;
+}
+
+static void end_turn(struct body_watch *watch)
+{
+	if (watch->turn)
+		atomic_store(watch->turn, false);
+	watch->turn = NULL;
+}
+
 void body_watch_end(struct request *request)
 {
 	struct body_watch *watch = request->http->body_watch;
 
+	end_turn(watch);
+	count_half_read(watch, 0);
 	timer_disarm(request_timers(request), &watch->tick);
 	request->http->body_watch = NULL;
 	request->held.is_waiting = false;
@@ -54,6 +116,8 @@ static void give_way(struct body_watch *watch)
 
 	request->held.reserved_bytes = still_ns < TICK_NS ? MIN(request->held.reserved_bytes, needed_bytes(watch)) : 0;
 	holding_recount(&request->held);
+	if (still_ns >= TICK_NS)
+		end_turn(watch);
 	if (still_ns > STALL_NS && now_ns - watch->begun_ns > request->settings->http.body_timeout_ns &&
 		request->http->patient && room_is_in_the_way(request))
 		http_end_patience(request->http);
@@ -86,6 +150,7 @@ static void read_on(struct room_wait *room, bool found)
 	struct request *request = room->request;
 
 	watch->waits = false;
+	count_half_read(watch, 0);
 	note_progress(watch);
 	if (!found) {
 		request->held.refusal = HELD_PER_WORKSPACE;
@@ -105,10 +170,11 @@ static void reserve_or_wait(struct body_watch *watch)
 
 	request->held.refusal = HELD_NOT_REFUSED; /* of a larger block, which the server has done without */
 	watch->room.bytes = needed_bytes(watch);
-	if (holding_reserve(&request->held, watch->room.bytes, watch->room.purpose))
+	if (may_grow(&watch->room) && holding_reserve(&request->held, watch->room.bytes, watch->room.purpose))
 		return;
 	watch->waits = request->held.is_waiting = true;
-	watch->room.deadline_ns = room_deadline_ns(request);
+	watch->room.deadline_ns = may_wait(watch) ? room_deadline_ns(request) : request_now_ns(request);
+	count_half_read(watch, watch->arrived_bytes);
 	holding_follow_owner(&request->held);
 	http_pause_body(request->http);
 	room_wait_start(&watch->room);
@@ -147,8 +213,11 @@ void body_watch_begin(struct request *request, size_t whole_bytes)
 
 	if (!watch) /* the body then keeps its reservation, and is refused beyond its share */
 		return;
-	*watch = (struct body_watch){
-		.room = {.request = request, .purpose = HELD_BEGUN, .is_needed = is_needed, .end = read_on},
+	*watch = (struct body_watch){.room = {.request = request,
+					     .purpose = HELD_BEGUN,
+					     .is_needed = is_needed,
+					     .may_reserve = may_grow,
+					     .end = read_on},
 		.whole_bytes = whole_bytes,
 		.begun_ns = request_now_ns(request),
 		.progress_ns = request_now_ns(request)};

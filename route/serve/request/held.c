@@ -4,11 +4,20 @@
 #include "proto/http/held_refusal.h"
 #include "route/control/access/lockout.h"
 #include "route/control/tenancy/tenant_index.h"
+#include "route/serve/request/room.h"
 
 enum {
 	CONNECTIONS_BYTES = 16 * 1024,  /* stands for a call's two connections, which are in no arena */
 	PRINTED_WORKSPACES_MAX = 10000, /* bounds the time for which a scrape holds its shard */
 };
+
+struct held_owner waiting_held_owner(const struct services *services, const struct key_settings *key)
+{
+	struct held_owner owner = workspace_held_owner(services, key->workspace);
+
+	owner.id = seeded_hash(owner.id, SLICE(" waiting"));
+	return owner;
+}
 
 /* The operator has no share, and can reach a gateway whose callers have used up theirs. */
 struct held_owner request_find_owner(const struct holding *held)
@@ -19,12 +28,8 @@ struct held_owner request_find_owner(const struct holding *held)
 
 	if (request->admin.token || request->master_key)
 		return (struct held_owner){.table = NULL};
-	if (key && held->is_waiting) { /* apart, or those who wait could take the very room that they wait for */
-		struct held_owner owner = workspace_held_owner(services, key->workspace);
-
-		owner.id = seeded_hash(owner.id, SLICE(" waiting"));
-		return owner;
-	}
+	if (key && held->is_waiting)
+		return waiting_held_owner(services, key);
 	if (key)
 		return team_held_owner(services, key);
 	if (request->gone || !request->client || !services->lockout)

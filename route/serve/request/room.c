@@ -97,7 +97,7 @@ static void on_poll(struct timer *timer)
 	if (request_postpones(request, timer))
 		return;
 	if (wait->is_needed(wait)) {
-		bool found = reserve(wait);
+		bool found = (!wait->may_reserve || wait->may_reserve(wait)) && reserve(wait);
 
 		if (!found && !is_overdue(wait)) {
 			look_again(wait);

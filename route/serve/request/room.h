@@ -17,6 +17,7 @@ struct room_wait {
 	enum held_purpose purpose;
 	uint64_t deadline_ns;                            /* a drain counts as the deadline; 0: there is none */
 	bool (*is_needed)(const struct room_wait *wait); /* false ends the wait, without end() */
+	bool (*may_reserve)(struct room_wait *wait);     /* NULL: whenever there is room */
 	void (*end)(struct room_wait *wait, bool found);
 	struct timer poll;
 };
@@ -27,6 +28,9 @@ static inline uint64_t room_deadline_ns(const struct request *request)
 }
 
 void room_wait_start(struct room_wait *wait); /* after holding_reserve() has failed */
+
+/* held.c. Requests that wait with their bodies count apart, or they could take the very room that they wait for. */
+struct held_owner waiting_held_owner(const struct services *services, const struct key_settings *key);
 
 bool room_is_awaited(const struct request *request); /* by any call of the process */
 

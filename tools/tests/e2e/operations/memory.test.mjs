@@ -200,6 +200,17 @@ const billed = {
       }),
     ),
 
+  async "a stream that is translated to Responses has the room to repeat a large event at its end"(world) {
+    const body = { model: "small", input: "Hi", store: false };
+    world.provider.script = answerLarge;
+    assert.match((await ask(world, RESPONSES, { ...body, stream: true })).text, /event: response\.completed/);
+    await withSockets(world, [RESPONSES], async ([socket]) => {
+      socket.say({ type: "response.create", ...body });
+      const { response } = await socket.until("response.completed");
+      assert.equal(response.output[0].content[0].text.length, `${LARGE}Hello`.length);
+    });
+  },
+
   "a stream whose large event has passed holds up no other response": (world) =>
     whileFull(world, answerLarge, async () => {
       const body = JSON.stringify(saying("Hi", "small", { stream: true }));
@@ -326,6 +337,17 @@ const waits = {
     for (const request of requests) request.end(TOO_MUCH);
     assert.deepEqual(tally(await Promise.all(responses)), { 200: requests.length });
     await until(() => isIdle(world), "every byte is given back");
+  },
+
+  async "and those that wait stay within the limit together"(world) {
+    skipIfSanitized(world);
+    world.provider.script = (call) => void (call.body = {});
+    const body = Buffer.from(JSON.stringify(saying("f".repeat(8 * MIB)))),
+      responses = Array.from({ length: 80 }, () => read(beginChunked(world).end(body)));
+    let mostBytes = 0;
+    const timer = setInterval(() => (mostBytes = Math.max(mostBytes, residentBytes(world))), 20);
+    assert.deepEqual(tally(await Promise.all(responses).finally(() => clearInterval(timer))), { 200: 80 });
+    assert.ok(mostBytes < LIMIT_BYTES, `${mostBytes} bytes`);
   },
 
   "embeddings do not wait for dimensions that are only guessed": (world) =>
