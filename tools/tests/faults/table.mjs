@@ -89,7 +89,7 @@ export const CASES = [
   { name: "nobody reads the log", act: "unreadLog", with: { calls: 10000 }, seen: { calls: { "200 served": 10000 }, exit: 0 } },
 
   ...["process", "power"].flatMap((durability) => [
-    { name: `a full disk, durability ${durability}`, act: "fullDisk", quick: true, disk: 96, options: { durability }, home: FILLED,
+    { name: `a full disk, durability ${durability}`, act: "fullDisk", quick: true, disk: 128, options: { durability }, home: FILLED,
       seen: { noticed: true, until: among(...FULL_ANSWERS), refused: { "503 overloaded": 20 }, providerCalls: 0, alive: 200, readyWhenFull: 503,
         warnedEarly: false, afterwards: { "200 served": 60 } } },
     { name: `SIGKILL while the disk is full, durability ${durability}`, act: "killedWhenFull", disk: 96, options: { durability }, home: FILLED,
