@@ -1,6 +1,7 @@
 /* The introduction and the sections of docs/reference/configuration.md. The fields come from the schema tables. */
 #include "tools/generate/reference/configuration.h"
 
+#include "route/settings/catalog.h"
 #include "route/settings/proxy.h"
 #include "route/settings/tables.h"
 #include "tools/generate/reference/schema_page.h"
@@ -76,6 +77,8 @@ static const struct schema_section sections[] = {
 	{"A person's limits", "Their own, or the default of their team.", &person_limit_schema},
 	{"A person's budget", "Their own, or the default of their team.", &person_budget_schema},
 	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
+	{"Catalog entry", "An entry of `models` in [your own catalog file](providers.md#your-own-catalog-file).",
+		&catalog_fact_schema},
 };
 
 bool configuration_print(struct text *out, struct text *problems)
