@@ -3,6 +3,7 @@
 
 #define ACCESS_TOKEN "urn:ietf:params:oauth:token-type:access_token"
 
+/* The sign-in token is the subject_token. Both its type and the requested type are access_token. */
 void oauth2_begin(struct token_exchange *exchange)
 {
 	const struct identity_settings *identity = &exchange->credential->identity;

@@ -129,6 +129,7 @@ static void complain_of_unset(struct settings_load *load, const struct config_no
 			complain_of_unset(load, entry->value);
 }
 
+/* Fallback lists skip a model that is off, but naming it as a default, in a rule or in an endpoint is an error. */
 void settings_remove_optional(struct settings_load *load)
 {
 	remove_items(load, load->root, "providers", provider_lacks);

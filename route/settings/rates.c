@@ -147,6 +147,10 @@ struct price_settings rates_scale(
 
 /* ---- what a price leaves out ---- */
 
+/*
+ * A price that has `image`, `per_minute`, `per_million_chars` or `per_search` but neither `input` nor `output` is not
+ * filled in.
+ */
 bool rates_are_by_the_piece(const struct config_node *price)
 {
 	return !has_member(price, "input") && !has_member(price, "output") &&

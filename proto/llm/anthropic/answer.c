@@ -88,6 +88,10 @@ void anthropic_write_search_call(struct text *t, struct slice id, struct slice i
 	chat_write_json(t, SLICE("input"), input);
 }
 
+/*
+ * OpenAI's searches give a pair of blocks each, in which a source's title is its URL. Google's give one pair for all
+ * queries, which in a stream follows the text.
+ */
 void anthropic_write_search_result(struct text *t, struct slice id, struct slice content)
 {
 	text_literal(t, "\"web_search_tool_result\",\"caller\":{\"type\":\"direct\"},\"tool_use_id\":");

@@ -130,7 +130,10 @@ static int read_tool_reference(struct chat_reading *r, struct chat_part *part, j
 
 static int read_tool(struct chat_reading *r, json_ref value);
 
-/* Claude Code adds the tools of an MCP server that connects late. Other kinds than these name Anthropic's own servers. */
+/*
+ * Claude Code adds the tools of an MCP server that connects late. Other kinds than these name Anthropic's own servers.
+ * A tool_reference or tool_addition becomes a sentence that the tool is available.
+ */
 static int read_tool_addition(struct chat_reading *r, struct chat_part *part, json_ref block)
 {
 	json_ref tool = json_member(r->p, block, SLICE("tool")), definition = json_member(r->p, tool, SLICE("definition"));

@@ -97,6 +97,11 @@ struct slice invoke_list_betas(const struct invoke_request *request)
 	return text_or(&list, SLICE_NONE);
 }
 
+/*
+ * Claude sends a tool's argument in one piece, unless a tool has `eager_input_streaming` or the client sends the beta
+ * for fine-grained streaming. In either case the gateway sends that beta, which applies to all tools, also through
+ * Converse. A model that refuses the beta is called without it.
+ */
 static bool is_eager(const struct json_parser *json, json_ref tool)
 {
 	return json_is(json, json_member(json, tool, SLICE("eager_input_streaming")), JSON_TRUE);

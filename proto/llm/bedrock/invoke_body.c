@@ -128,6 +128,7 @@ static bool takes_member(const struct filter *filter, const struct member *membe
 /*
  * Claude Code asks a gateway to clear thinking in each request, but never asks Bedrock, which is reported to refuse
  * that. Without an edit, the whole member goes.
+ * An edit's type counts as a field, so `extra_fields` can let clear_thinking_20251015 through.
  */
 static void filter_context(const struct invoke_request *request, json_ref context)
 {

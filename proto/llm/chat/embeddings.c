@@ -58,6 +58,10 @@ static int read_format(const struct json_parser *p, struct embeddings *request, 
 
 /* Google's task types, and the input types of Cohere, Voyage and NVIDIA. The first row that fits holds. */
 enum { TASK_TYPE, INPUT_TYPE };
+/*
+ * Google's task type and Cohere's input type are translated into each other for queries, documents, classification and
+ * clustering. Cohere's default is search_document.
+ */
 static const struct slice purposes[][2] = {
 	{SLICE_INIT("RETRIEVAL_QUERY"), SLICE_INIT("search_query")},
 	{SLICE_INIT("RETRIEVAL_DOCUMENT"), SLICE_INIT("search_document")},
@@ -80,6 +84,10 @@ static struct slice purpose_as(unsigned column, struct slice purpose)
 
 /* What some dialect has among its `options`, and the names of `dimensions` at OpenAI, Google, Cohere and Mistral. */
 static const char *const own_options[] = {"title", "auto_truncate", "truncate", "max_tokens", "normalize", NULL};
+/*
+ * `output_dimensionality` and `output_dimension` are other names of `dimensions`. Only Google takes `title`, Vertex AI
+ * `auto_truncate`, Cohere `truncate` and (except at Bedrock) `max_tokens`, and Titan `normalize`.
+ */
 static const char *const size_names[] = {"dimensions", "output_dimensionality", "output_dimension", NULL};
 
 bool embeddings_takes_option(const struct embeddings_dialect *dialect, struct slice name)

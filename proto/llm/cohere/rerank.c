@@ -47,6 +47,7 @@ static uint16_t searches_for(uint64_t documents)
 	return (uint16_t)MIN(howmany(documents, DOCUMENTS_PER_SEARCH), UINT16_MAX);
 }
 
+/* Only Cohere's /v1 takes objects as documents, `return_documents`, `rank_fields` and `max_chunks_per_doc`. */
 struct rerank rerank_measure(const struct json_parser *p)
 {
 	static const struct slice of_v1[] = {

@@ -360,6 +360,10 @@ static void join_leading_system(struct fit *fit, struct chat_message *first)
 		join_texts(fit, &first->parts);
 }
 
+/*
+ * Where a last assistant message is history and no prefill, models other than OpenAI's lose any reasoning at its end,
+ * and get the user turn "Continue.".
+ */
 static void fit_roles(struct fit *fit, bool prefill)
 {
 	struct chat_message **first = &fit->chat->messages, *last = NULL;

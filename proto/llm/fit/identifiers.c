@@ -182,6 +182,7 @@ struct slice fit_cache_key(struct fit *fit, struct slice key)
 	return fit_word(fit, &rule, key, SLICE("prompt_cache_key"));
 }
 
+/* A type such as image/jpg is corrected, which X-Gateway-Dropped names as `media_type`. */
 struct slice fit_media_type(struct fit *fit, struct slice type)
 {
 	static const struct {

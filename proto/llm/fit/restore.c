@@ -192,6 +192,7 @@ void fit_note_streamed(struct fit_unenforced *format, struct arena *arena, const
 				     event->kind == CHAT_EVENT_TOOL;
 }
 
+/* A stream holds back the model's first 1,024 bytes of text, which are left out if it then calls the format's tool. */
 bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event)
 {
 	enum { PREAMBLE_BYTES_MAX = 1024 }; /* more is the answer of a model that ignores the tool */

@@ -36,6 +36,11 @@ static const char *const cohere_formats[] = {"\"date-time\"", "\"date\"", "\"tim
 static const char *const claude_formats[] = {"\"date-time\"", "\"date\"", "\"time\"", "\"uuid\"", "\"duration\"",
 	"\"email\"", "\"hostname\"", "\"uri\"", "\"ipv4\"", "\"ipv6\"", NULL};
 
+/*
+ * For Anthropic, Bedrock and Cohere, keywords such as `minimum` and `maxLength` move into the description in response
+ * formats and strict tools, and `oneOf` becomes `anyOf`. For Gemini, keywords such as `pattern` and `maxLength` move in
+ * all schemas, but `minimum`, `maximum` and `oneOf` stay.
+ */
 static const struct keyword keywords[] = {
 	{SLICE_INIT("type"), ALL, PLAIN, NULL, NULL},
 	{SLICE_INIT("description"), ALL | WHOLE, DESCRIPTION, NULL, NULL},

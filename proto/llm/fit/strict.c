@@ -5,7 +5,18 @@
  */
 #include "proto/llm/fit/internal.h"
 
+/*
+ * Claude enforces at most 20 strict tools, 24 optional properties and 16 unions in a request. The response format uses
+ * these up first, and then the tools in their order. It cannot enforce maps, values of any type, tuples, recursion,
+ * external references, an allOf of several schemas, or an enum of objects or lists. Anthropic also answers 400 for too
+ * large a grammar, and that error reaches the client, since the limit is unpublished.
+ */
 enum { CLAUDE_TOOLS_MAX = 20, CLAUDE_OPTIONAL_MAX = 24, CLAUDE_UNIONS_MAX = 16 };
+/*
+ * OpenAI, Azure and Groq cannot enforce optional properties, objects that allow others, schemas without a type, a root
+ * that is no object, allOf, oneOf, not, if, uniqueItems, anything beside a $ref, unusual string formats, lookaround, or
+ * more than these limits.
+ */
 enum { OPENAI_PROPERTIES_MAX = 5000, OPENAI_ENUM_VALUES_MAX = 1000, OPENAI_LEVELS_MAX = 10 };
 enum { SCHEMAS_DEEP_MAX = 64 }; /* references are followed for Claude, so a recursive schema ends here */
 

@@ -69,7 +69,11 @@ static enum chat_thinking_mode claude_mode(const struct chat *chat, const struct
 	return CHAT_THINKS_ADAPTIVELY;
 }
 
-/* A budget is part of the answer's limit, which is never raised: money was reserved for it. 0: there is no room. */
+/*
+ * A budget is part of the answer's limit, which is never raised: money was reserved for it. 0: there is no room. A
+ * Claude that takes a budget does not reason if the limit is 1,024 or less, if a tool is forced, or in a tool loop that
+ * began without reasoning.
+ */
 static int64_t claude_budget(struct fit *fit, bool limit_lowered)
 {
 	const struct chat *chat = fit->chat;

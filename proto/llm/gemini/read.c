@@ -53,7 +53,10 @@ static int read_tools(struct chat_reading *r, json_ref tools)
 	return chat_read_tools(r, tools, read_tool);
 }
 
-/* Other providers can be held to one function only. So they are not offered those that may not be called. */
+/*
+ * Other providers can be held to one function only. So they are not offered those that may not be called. With the mode
+ * ANY and a single name, all are offered and that one is forced.
+ */
 static int keep_allowed_tools(struct chat_reading *r, json_ref names)
 {
 	enum { NAMES_MAX = 512 }; /* Google's limit of functions */

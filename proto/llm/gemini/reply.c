@@ -69,6 +69,10 @@ static void open_candidate(struct text *t)
 	text_literal(t, "{\"content\":{\"role\":\"model\",\"parts\":[");
 }
 
+/*
+ * A call whose arguments are no JSON object is left out. The reason is then MAX_TOKENS if the limit cut it off, and
+ * otherwise MALFORMED_FUNCTION_CALL.
+ */
 static void close_candidate(struct text *t, uint32_t choice, enum chat_finish finish, bool lost_call)
 {
 	static const char *const reasons[] = {[CHAT_FINISH_STOP] = "STOP",

@@ -3,7 +3,10 @@
 
 #include <sys/param.h>
 
-/* Google Search has no options: the model decides whether to search, and how often. */
+/*
+ * Google Search has no options: the model decides whether to search, and how often. So `max_uses`, `user_location` and
+ * a forced search, which OpenAI gets, are dropped.
+ */
 static void write_search_tool(struct chat *chat, struct text *t)
 {
 	if (chat->choice == CHAT_CHOICE_NONE)

@@ -159,7 +159,10 @@ static int write_call(const struct interactions_request *r, json_ref step)
 	return 0;
 }
 
-/* A result is contents, or JSON that a model gets as text. The Responses API has no other way to mark a failure. */
+/*
+ * A result is contents, or JSON that a model gets as text. The Responses API has no other way to mark a failure. So a
+ * result with `is_error` has "Error: " in front.
+ */
 static int write_result(const struct interactions_request *r, json_ref step)
 {
 	json_ref result = json_member(r->p, step, SLICE("result"));

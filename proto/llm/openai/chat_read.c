@@ -96,6 +96,7 @@ static bool read_allowed_tools(struct chat_reading *r, json_ref choice)
 	return true;
 }
 
+/* Copilot CLI's `validated` becomes `auto`. */
 int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 {
 	struct slice word = json_type(r->p, value) == JSON_STRING ? json_string(r->p, value)

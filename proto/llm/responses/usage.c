@@ -90,7 +90,10 @@ static struct usage read_drawn_tokens(const struct json_parser *p, json_ref coun
 	return usage;
 }
 
-/* An image is billed even if its stream breaks before the counts, or its provider sends none. */
+/*
+ * An image is billed even if its stream breaks before the counts, or its provider sends none. Without counts, it is
+ * estimated at 1,056 tokens for the qualities low and medium, and otherwise at 7,024.
+ */
 static void estimate_drawing(const struct json_parser *p, json_ref item, struct usage_items *items)
 {
 	static const char *const cheap[] = {"low", "medium", NULL};

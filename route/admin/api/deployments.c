@@ -143,6 +143,7 @@ static void print_deployments(const struct request *request, struct text *text)
 	text_literal(text, "]}\n");
 }
 
+/* Team and workspace admins get neither list. */
 void admin_print_deployments_in_trouble(const struct request *request, bool wants_down, struct text *json)
 {
 	struct deployment_walk walk = {.view = request->snapshot->deployments};

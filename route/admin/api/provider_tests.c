@@ -25,6 +25,10 @@ enum { NAME_BYTES_MAX = 256, CHAT_TOKENS_MAX = 256, FACTS_BYTES_MAX = 1 << 20 };
 #define CONNECTION_TIMEOUT_NS (15 * NS_PER_S)
 #define MODEL_TIMEOUT_NS (60 * NS_PER_S)
 
+/*
+ * `has_usage` tells whether the provider reported its tokens, and `has_price` whether `upstream_model` or the request's
+ * `catalog_model` has a price. The test's answer is capped at 256 tokens.
+ */
 struct provider_test {
 	struct request *request;
 	const struct connection_settings *connection; /* NULL: a model is tested */

@@ -139,7 +139,7 @@ bool model_patterns_match(const char *patterns, const char *name)
 	return false;
 }
 
-/* NULL: the host is not a well-known one. */
+/* Some providers are recognised by their hosts too. NULL: the host is not a well-known one. */
 static const char *catalog_provider_at(const char *host, const struct provider_kind *own)
 {
 	/* Providers of the catalog that are no kind. */

@@ -48,6 +48,10 @@ static bool is_configured(const struct provider_settings *provider, const char *
 	return false;
 }
 
+/*
+ * A connection may name the region of any of the provider's credentials, and any other public one unless the provider
+ * has a `region` for residency.
+ */
 const char *aws_region_objection(const struct provider_settings *provider, const char *region)
 {
 	if (!region || !provider->aws_region || strcmp(region, provider->aws_region) == 0)

@@ -164,6 +164,10 @@ const struct dialect dialect_bedrock_invoke = {
 
 /* ---- the vendors' own APIs ---- */
 
+/*
+ * Requests are signed for the service bedrock-mantle or aws-external-anthropic. An `api_key` goes in Authorization at
+ * Mantle, and in x-api-key at Claude Platform on AWS.
+ */
 static void authorize_mantle(const struct upstream_request *request, struct text *head)
 {
 	if (!add_signature(request, SLICE("bedrock-mantle"), head))

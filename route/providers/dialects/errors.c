@@ -54,6 +54,11 @@ static bool has_words_of(const struct dialect_error *rule, struct slice message)
 				   : has_part(rule->part, message);
 }
 
+/*
+ * Bedrock's 424, Gemini's 499, a tool call that Ollama cannot parse, and llama.cpp's 500 other than known faults come
+ * from the request. They give 502, and count towards no breaker. A filter or safety policy gives 400 with the
+ * provider's code, whatever its status. No other candidate is tried or continues the stream.
+ */
 static const struct wording {
 	enum error_cause cause;
 	unsigned status;                 /* 0: any that providers use for a request's own faults, 500 too */

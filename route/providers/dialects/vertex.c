@@ -23,6 +23,7 @@ void vertex_write_url(const struct provider_settings *provider, struct text *url
 		text_format(url, "https://%s-aiplatform.googleapis.com", location);
 }
 
+/* A base_url gets /v1 appended, unless it ends in /v1 or /v1beta1. */
 void vertex_extend_path(const struct provider_settings *provider, struct text *path)
 {
 	if (!slice_ends_with(text_slice(path), SLICE("/v1")) && !slice_ends_with(text_slice(path), SLICE("/v1beta1")))
@@ -89,6 +90,9 @@ const struct dialect dialect_vertex_gemini = {
 
 /* ---- Claude ---- */
 
+/*
+ * Claude gets the client's anthropic-version, or else the provider's `api_version`. One of 2023 becomes Vertex's own.
+ */
 struct slice vertex_claude_version(struct slice asked)
 {
 	bool is_date = asked.size == strlen("2026-10-21");
@@ -98,7 +102,9 @@ struct slice vertex_claude_version(struct slice asked)
 	return is_date && !slice_starts_with(asked, SLICE("2023-")) ? asked : SLICE(VERTEX_CLAUDE_VERSION);
 }
 
-/* Vertex refuses a whole request for a beta that it lacks, and coding agents send these whether they use them or not.
+/*
+ * Vertex refuses a whole request for a beta that it lacks, and coding agents send these whether they use them or not.
+ * So they are dropped, as are Claude's `service_tier` and `diagnostics`.
  */
 static struct slice beta_at_vertex(struct slice beta)
 {

@@ -78,6 +78,7 @@ static const struct dialect perplexity = {
 	.errors = dialect_errors_openai,
 };
 
+/* Z.ai's finish reason `sensitive` means a content filter. */
 static const struct dialect_finish zai_finishes[] = {
 	{SLICE_INIT("sensitive"), SLICE_INIT("content_filter")},
 	{{0}, {0}},

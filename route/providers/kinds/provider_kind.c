@@ -123,7 +123,7 @@ const struct dialect *dialect_of_chat(
 	return kind->dialect;
 }
 
-/* A stored prompt and a prompt router are no single model with a body of its own. */
+/* A stored prompt and a prompt router are no single model with a body of its own. So they use Converse. */
 enum claude_api provider_claude_api(const struct provider_settings *provider, const struct model_settings *model,
 	const struct deployment_settings *deployment)
 {
@@ -199,6 +199,7 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 	return target;
 }
 
+/* With an Azure api_version before 2024-12-01, only the catalog's reasoning models get `reasoning_effort`. */
 bool provider_lacks_effort(const struct provider_settings *provider, const struct credential_settings *credential)
 {
 	const char *since = provider->kind->effort_since_version, *version;

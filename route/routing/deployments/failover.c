@@ -106,7 +106,8 @@ bool failover_is_configured(const struct settings *settings, const char *entry)
 
 /*
  * A model that is not configured is PROVIDER/UPSTREAM_MODEL, with the catalog's price or none. It is asked as the model
- * that it replaces would be, and paid from the same balance. False: out of memory.
+ * that it replaces would be, and paid from the same balance. Only the built-in catalog counts, never `catalog.file`.
+ * Without a price, a budget skips it as price_unknown. False: out of memory.
  */
 static bool take_from_catalog(struct failover *failover, const struct provider_settings *provider, char *upstream)
 {

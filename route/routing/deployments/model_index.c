@@ -268,6 +268,7 @@ static inline const struct model_settings *find_exactly(const struct model_index
 	return NULL;
 }
 
+/* An unknown name is looked up again without the suffix [1m], for which no beta header is added. */
 const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
 {
 	const struct slice suffix = SLICE("[1m]"); /* Claude Code's mark for a context of a million tokens */

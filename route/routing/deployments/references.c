@@ -41,7 +41,11 @@ struct place {
 #define ROW_IN(within, name, traits) {SLICE_INIT(name), traits, within}
 #define LETTER(letter, ...) [(letter) - 'a'] = (const struct place[]){__VA_ARGS__, {.traits = 0}}
 
-/* By their first letter. The first row that fits holds. Google reads each of its names in two spellings. */
+/*
+ * By their first letter. The first row that fits holds. Google reads each of its names in two spellings. These members
+ * name stored objects anywhere in a request. Ids that only ask why a prompt cache was missed do not, nor do the
+ * provider's tokens for resumption and fallback credit.
+ */
 static const struct place *const places['z' - 'a' + 1] = {
 	LETTER('a', ROW("annotations", IS_DATA), ROW("args", IS_DATA), ROW("arguments", IS_DATA),
 		ROW("audio", MEDIA | HAS_ID), ROW("audio_url", MEDIA)),

@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-/* A slow client can pause its provider only between two reads, so what one read inflates to is bounded. */
+/* A slow client can pause its provider only between two reads, so what one read inflates to is bounded, at 4 MiB. */
 enum { PIECE_BYTES = 16384, STREAMED_PER_READ_BYTES_MAX = 4 * 1024 * 1024, TURN_BYTES_MAX = 128 * 1024 };
 
 static void read_stream(struct attempt *attempt, struct slice data)

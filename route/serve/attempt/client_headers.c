@@ -34,6 +34,7 @@ static __attribute__((noinline)) struct slice join_lines(struct request *request
 	return text_slice(&list);
 }
 
+/* Several lines of the header count as one list. */
 struct slice client_betas(struct request *request, struct slice name)
 {
 	const struct http_head *head = &request->http->head;

@@ -72,6 +72,9 @@ static const char *common_of(const struct model_defaults *defaults, enum api api
 /*
  * The field for the provider's body. NULL: it is to be translated. Routes such as rerank have fields of the same names,
  * and only some clients' APIs could carry a field to Gemini.
+ * `top_k`, `thinking`, `verbosity`, `logit_bias` and `parallel_tool_calls` go as they are to a provider whose API has
+ * them. For others they are translated, or dropped if the client's API lacks them too. Embeddings' options are always
+ * translated.
  */
 static const char *as_providers(const struct attempt *attempt, const struct portable_default *field, enum api api)
 {

@@ -20,6 +20,7 @@ static const struct api_error too_large = {.status = 413, .code = SLICE_INIT("up
 static const struct api_error gone = {
 	.status = 404, .code = SLICE_INIT("model_not_found"), .param = SLICE_INIT("model")};
 
+/* A temporary fault's message has the words "Try again", which some agents look for. */
 static const struct {
 	const char *name;
 	const struct api_error *error;

@@ -5,6 +5,7 @@
 
 #include <sys/param.h>
 
+/* Without a usable duration, each 4,000 bytes count as a second. */
 enum {
 	/* The most that gpt-image-1 counts of an image to edit: 65, 129 for each of 8 tiles, and as much as for its
 	   dearest image for fidelity. */

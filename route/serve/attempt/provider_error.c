@@ -16,6 +16,7 @@
 
 #include <errno.h>
 
+/* If client and provider use the same API, a rejection of up to MEMBERS_BYTES_MAX keeps the provider's own fields. */
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024, REASON_WAIT_S = 2 };
 
 #define NO_CREDIT_MESSAGE "The account at the provider has no credit left. Tell the gateway's operator."

@@ -23,7 +23,10 @@ static struct slice find_request_id(const struct http_head *head)
 	return id;
 }
 
-/* The gateway writes the second group itself, except where the provider's refusal is relayed. */
+/*
+ * The gateway writes the second group itself, except where the provider's refusal is relayed. A caller who pays gets
+ * `anthropic-ratelimit-*` and `x-codex-*` with every response.
+ */
 static bool tells_limits(struct slice name, bool relayed)
 {
 	if (slice_starts_with_nocase(name, SLICE("anthropic-ratelimit-")) ||

@@ -331,7 +331,10 @@ static uint64_t rest_hash(const struct job_record *record, unsigned model)
 	return (job_line_hash(record, slice_of(&record->id, sizeof(record->id))) | JOB_MODELS_MAX) ^ model;
 }
 
-/* False: the store takes no receipt. */
+/*
+ * Books what is left of the reservation, with 502 and `cost.incomplete`. That is 0 for a key without a budget. False:
+ * the store takes no receipt.
+ */
 static bool book_rest_of_model(struct poll *poll, unsigned model)
 {
 	enum { WHOLE_PPM = 1000000 };

@@ -9,6 +9,7 @@
 
 enum { LIMIT_USUAL = 20, LIMIT_MAX = 1000, FRAME_BYTES = 128 + 3 * OBJECT_ID_BYTES_MAX };
 
+/* The host and scheme of `results_url` come from the request's Host and X-Forwarded-Proto. */
 void add_object(const struct object_call *call, struct slice id, struct slice object, struct text *json)
 {
 	struct json_parser *parser = call->base.request->worker->json;

@@ -9,6 +9,10 @@
 
 enum { UNREADABLE_NAME_BYTES = 512, STATUS_EXPIRED = 408 };
 
+/*
+ * A line that was not served has 408 if it expired, 499 if it was cancelled, and otherwise the provider's status.
+ * Without one, an invalid request has 400 and any other failure 502.
+ */
 static uint16_t status_of_word(struct slice word)
 {
 	if (slice_contains(word, SLICE("cancel")))

@@ -63,6 +63,10 @@ static bool find_persons(const struct request *request, struct own_budget *fulle
 	return own_budget_of_scope(request, &scope, fullest);
 }
 
+/*
+ * The headers describe the signed-in person's budget, or else the key's, in the window of which the largest share is
+ * spent. A person without a budget gets none. A month counts as 30 days.
+ */
 void own_budget_add_codex_headers(const struct call *call, struct text *headers)
 {
 	/* Codex names a window by its length, so February must not look like four weeks. */

@@ -18,7 +18,10 @@ static struct text open_tags(struct arena *arena, struct slice tags, size_t lite
 	return text;
 }
 
-/* A string of JSON may hold what no header does: the separator, and control characters such as NUL. */
+/*
+ * A string of JSON may hold what no header does: the separator, and control characters such as NUL. A comma or a
+ * control character within a tag becomes "_".
+ */
 static void add_plain(struct text *tags, struct slice part)
 {
 	for (size_t i = 0; i < part.size; i++) {

@@ -9,6 +9,7 @@ static uint64_t created_s(const struct request *request)
 	return request->worker->services->started_wall_ns / 1000000000u;
 }
 
+/* The list has Anthropic's format and paging with this header, and Google's with x-goog-api-key. */
 static bool is_anthropic(const struct request *request)
 {
 	return request_header(request, SLICE("anthropic-version")).size > 0;

@@ -7,6 +7,11 @@
 
 #include <stdlib.h>
 
+/*
+ * After a caller's idle minute, the gateway stops listening for changes of their lists. Those are cached by caller, and
+ * not by the values of forwarded headers. The server's figures in the admin API and the metrics leave callers' own
+ * lists and sessions out.
+ */
 enum { INSTANCES_MAX = 36864 /* of a shard; one team gets 16,384 */, IDLE_SHARE = 4, LINE_BYTES = 256 };
 #define BUSY_NS (5 * NS_PER_S) /* an open stream uses its instances every second */
 #define WATCHED_NS (60 * NS_PER_S)

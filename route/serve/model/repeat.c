@@ -98,6 +98,7 @@ static bool has_time_to_stay(const struct model_call *call, const struct attempt
 	       pause_ns + took_ns <= attempt_time_left_ns(&call->payload, failed->candidate->provider) / 4;
 }
 
+/* With a `budget_percent` below its default, a long turn is repeated only after a 429. */
 bool repeat_has_usual_budget(const struct model_call *call)
 {
 	enum { DEFAULT_PERCENT = 20 };

@@ -204,6 +204,10 @@ bool proxy_has_unexpected_body(const struct proxy_call *call)
 	       method != HTTP_PATCH;
 }
 
+/*
+ * Unless the method is POST, PUT or PATCH, a body goes with Connection: close, since an upstream that ignores it would
+ * read it as the next request.
+ */
 static void add_framing(const struct proxy_call *call, struct text *text)
 {
 	const struct http_head *head = proxy_request_head(call);
@@ -342,7 +346,10 @@ static size_t response_bytes(const struct proxy_call *call)
 	return bytes;
 }
 
-/* The sandbox gives a document an origin of its own, without scripts. Vary keeps shared caches from serving others. */
+/*
+ * The sandbox gives a document an origin of its own, without scripts. Vary keeps shared caches from serving others. If
+ * the key came in a header that Vary does not list, the response is marked private.
+ */
 struct text proxy_write_response_headers(const struct proxy_call *call, const struct header_set *hop_headers)
 {
 	struct request *request = call->base.request;

@@ -103,7 +103,10 @@ static bool is_of_another_kind(const struct provider_kind *kind, struct slice se
 	return false;
 }
 
-/* The API in whose likeness a dialect was made. */
+/*
+ * The API in whose likeness a dialect was made. A kind without prefixes takes a credential only from a request in that
+ * style of API.
+ */
 static const struct chat_dialect *family_of(const struct dialect *dialect)
 {
 	if (dialect == &dialect_interactions)

@@ -61,7 +61,8 @@ static void print_error(const struct dialect *dialect, struct api_error error, s
 
 /*
  * Clients give up on a wait that they think too long, but survive a second 429. So a limit by the minute names only
- * what they take: Claude Code ends beyond 60 s, and older SDKs ignore 60. A longer limit's wait is told as it is.
+ * what they take: Claude Code ends beyond 60 s, and older SDKs ignore 60. A longer limit's wait is told as it is. So a
+ * wait of about a minute is told as 59 s, or 30 s in Gemini's API.
  */
 static uint32_t named_wait_s(const struct dialect *dialect, const struct api_error *error)
 {

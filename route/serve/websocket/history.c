@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+/* The most that a shard keeps of lanes' conversations, and one workspace's part. It is less under a memory limit. */
 enum { SHARD_BYTES_MAX = 128 << 20, WORKSPACE_BYTES_MAX = SHARD_BYTES_MAX / 2 };
 
 static struct slice workspace_of(const struct call *call)

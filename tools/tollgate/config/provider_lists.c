@@ -71,6 +71,10 @@ static bool can_ask(const struct provider_settings *provider, const struct crede
 			  : provider->kind->credentials_optional;
 }
 
+/*
+ * Retries come at intervals that grow from 1 s to 30 s. A list that arrives while the file has unapplied edits waits
+ * for the next reload.
+ */
 static void plan_retry(struct provider_list *list, bool wanted)
 {
 	unsigned wait_s = list->wait_s ? 2 * list->wait_s : WAIT_FIRST_S;

@@ -14,6 +14,7 @@ static bool has_memory(struct import *im)
 	return !im->trees->memory->failed || client_fail(&im->litellm, "out of memory");
 }
 
+/* LiteLLM sends all teams with their keys in one response, which may have up to 64 MiB. */
 static bool open_litellm(struct import *im, const char *url)
 {
 	const char *variable = getenv(IMPORT_KEY_VARIABLE);

@@ -175,6 +175,10 @@ static bool is_ignored(const struct arguments *arguments, const char *name)
 	return false;
 }
 
+/*
+ * Budgets of organizations and projects, apps, their groups and customers' organizations have no equal, so they stop
+ * the import unless --ignore-member names them.
+ */
 bool members_are_decided(struct import *im, const struct arguments *arguments)
 {
 	const char *warning = version_warning(im);

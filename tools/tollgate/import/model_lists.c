@@ -153,6 +153,7 @@ static bool add_covered(struct import *im, struct item *both, const struct item 
 	return lacks_glob;
 }
 
+/* A key's list is narrowed to its owner's, and cannot exceed its team's. */
 const struct item *model_list_intersect(struct import *im, const struct item *a, const struct item *b)
 {
 	struct item *both;

@@ -130,7 +130,10 @@ static bool matches_scope(const struct item *groups, struct scope scope, const c
 	return true;
 }
 
-/* NULL: no name or glob means just these deployments. */
+/*
+ * NULL: no name or glob means just these deployments. A budget is translated only if it has such a match, all its
+ * entries have a price, and it lasts a day, a week or a month.
+ */
 static const char *match_of(struct adapter *a, const struct item *groups, struct scope scope)
 {
 	EACH (group, groups) {

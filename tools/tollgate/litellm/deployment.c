@@ -320,7 +320,10 @@ static double settle_timeout(struct adapter *a, struct item *draft, const char *
 	return ms;
 }
 
-/* LiteLLM's timeout bounds each wait of each attempt. It has none for a whole call. */
+/*
+ * LiteLLM's timeout bounds each wait of each attempt. It has none for a whole call. `timeout` limits the wait for
+ * headers. `stream_timeout` limits the first token and each silence, and defaults to it.
+ */
 static void complete_timeouts(struct adapter *a, struct item *draft)
 {
 	double head_ms = settle_timeout(a, draft, "providers.timeouts.head_ms", TIMEOUT_MS_DEFAULT);

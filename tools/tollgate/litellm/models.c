@@ -177,7 +177,10 @@ static void add_deployment(struct adapter *a, struct item *model, struct item *d
 		adapt_format(a, "%.200s at provider %s", item_text(draft, "deployments.upstream_model"), provider));
 }
 
-/* Returns `name` itself if it can be an id. A checksum tells names in other scripts apart. */
+/*
+ * Returns `name` itself if it can be an id. A checksum tells names in other scripts apart. A model named `auto` gets
+ * the id model-auto, and a rule that sends requests for `auto` to it.
+ */
 static const char *valid_id(struct adapter *a, const char *name)
 {
 	char *letters = config_alloc(a->memory, strlen(name) + 1, 1), *end = letters;
@@ -283,6 +286,10 @@ static bool changes_model(const struct item *first, const struct item *draft)
 	return strcmp(item_text(first, "unpriced"), "local") == 0;
 }
 
+/*
+ * Only an entry at azure_ai, Mantle, Claude Platform on AWS or a smaller service is left out if it would change the
+ * price, limits or defaults of its group.
+ */
 static void add_to_group(struct adapter *a, struct item *groups, struct item *draft)
 {
 	struct item *group = item_member(groups, item_text(draft, "id"));

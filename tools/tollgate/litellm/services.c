@@ -57,7 +57,10 @@ const struct service known_services[] = {
 	{.kind = NULL},
 };
 
-/* `other` stands for each of the smaller services with OpenAI's API, whose addresses and variables are not known. */
+/*
+ * `other` stands for each of the smaller services with OpenAI's API, whose addresses and variables are not known. Only
+ * a LiteLLM file's models read these variables, and not a gateway that starts without a file.
+ */
 static const struct service file_services[] = {
 	{{"bedrock_mantle"}, "bedrock_mantle", {"BEDROCK_MANTLE_API_KEY", "AWS_BEARER_TOKEN_BEDROCK"},
 		.bases = {"BEDROCK_MANTLE_API_BASE"}},

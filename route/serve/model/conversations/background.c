@@ -345,7 +345,10 @@ static bool detach(struct model_call *call)
 	return true;
 }
 
-/* A repeated request gets the id of this response, and not its result. */
+/*
+ * A repeated request gets the id of this response, and not its result. A request with an Idempotency-Key gets the
+ * status `in_progress` at once.
+ */
 static bool keep_replay(struct model_call *call)
 {
 	const struct iovec object = iovec_of(call->background->object);

@@ -38,6 +38,10 @@ static bool may_get_other_model(const struct model_call *call)
 	return call->base.endpoint || slice_equal(call->model_name, SLICE("auto"));
 }
 
+/*
+ * A realtime session, a batch and a name in x-fallback-chain do not wait. Their 404 starts a fetch, so a repeat finds
+ * the new model.
+ */
 bool new_model_is_possible(const struct model_call *call)
 {
 	const struct request *request = call->request;

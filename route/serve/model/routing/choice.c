@@ -184,7 +184,10 @@ static uint32_t find_place(struct model_call *call)
 	return rules_place(call->model_name, slice_of(&conversation, sizeof(conversation)));
 }
 
-/* A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. */
+/*
+ * A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. `monthly_spend_pct`
+ * counts the cost of calls that have ended, and no reservations.
+ */
 static void apply_rules(struct model_call *call)
 {
 	uint64_t shape = call->inputs.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
