@@ -80,8 +80,7 @@ static const struct schema_field fact_fields[] = {
 		.type = SCHEMA_ENUM,
 		TRAIT(sampling),
 		.names = sampling_names,
-		.meaning =
-			"When it takes `temperature`. With `at_effort_none`, a request that names no effort counts as reasoning."},
+		.meaning = "When it takes `temperature`. With `at_effort_none`, naming no effort counts as reasoning."},
 	{.name = "responses_api",
 		.type = SCHEMA_ENUM,
 		TRAIT(responses_api),
