@@ -22,9 +22,12 @@ static inline size_t skip_name(struct probe *probe, size_t at, size_t last, cons
 	return at;
 }
 
+/* The list is in lower case. */
 static bool is_one_of(struct slice word, const char *const *list)
 {
-	while (*list && !slice_equal_nocase(word, slice_of_string(*list)))
+	const int first = word.size ? to_lower(word.data[0]) : 0;
+
+	while (*list && (**list != first || !slice_equal_nocase(word, slice_of_string(*list))))
 		list++;
 	return *list;
 }
