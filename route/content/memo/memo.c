@@ -351,18 +351,6 @@ static struct entry *make_room(const struct memo_name *name, struct bucket *buck
 	return chosen;
 }
 
-void memo_prefetch(const struct memo_name *name)
-{
-	enum { LINE_BYTES = 64, LINES = 3 }; /* A bucket fills from its start. */
-	const struct memo *memo = name->memo;
-	const size_t number = memo ? name->hash[0] % memo->bucket_count : 0;
-
-	for (unsigned line = 0; memo && line < LINES; line++)
-		__builtin_prefetch(memo->buckets + number * memo->bucket_bytes + line * LINE_BYTES, 1);
-	if (memo)
-		__builtin_prefetch(&memo->is_used[number]);
-}
-
 /* Returns the size of the part that it appended, or -1 if there is none. */
 static int get_part(const struct memo_name *name, unsigned index, struct packer *value)
 {

@@ -91,9 +91,6 @@ struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALU
 /* The same for a name whose values may be longer. False: there is none, or `value` is full. */
 bool memo_read(const struct memo_name *name, struct packer *value);
 
-/* Hides the wait for memory of a look-up that follows after some other work. */
-void memo_prefetch(const struct memo_name *name);
-
 /*
  * A reader may get a mix of a name's values, unless they all fit one entry, as 100 bytes do with MEMO_FOR_VALUES. A
  * workspace evicts another's entry only if the other has more in a bucket, and the same holds among its teams.
