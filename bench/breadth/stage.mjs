@@ -40,7 +40,7 @@ const HELLO = completion({ content: "Hello." });
 function provide(world) {
   return async (request, response) => {
     const body = Buffer.concat(await request.toArray());
-    const given = request.url.startsWith("/quick") ? HELLO : world.answer;
+    const given = request.url.startsWith("/quick") ? HELLO : (world.answer ?? HELLO);
     const answer = typeof given === "function" ? given(body) : given;
     if (answer.stream) response.writeHead(200, { "content-type": answer.type });
     else response.setHeader("content-type", answer.type);
