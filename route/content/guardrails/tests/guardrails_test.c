@@ -135,6 +135,35 @@ SPEC(a_large_copy_may_outgrow_its_room_which_is_then_temporary)
 	}
 }
 
+/* The phones are known only by their column, so the second walk searches too. */
+SPEC(a_later_turn_does_not_search_a_long_table_again)
+{
+	enum { ROWS = 2000, TURN_BYTES = 200000 };
+	static char expected[TURN_BYTES];
+	struct memo *memo = memo_open(MEMO_FOR_VALUES, 0);
+
+	for (unsigned turn = 0; turn < 3; turn++) {
+		struct text request = arena_text(&arena, TURN_BYTES);
+
+		text_literal(&request, "{'input':'email,phone");
+		for (unsigned row = 0; row < ROWS; row++)
+			text_format(&request, "\\np%u@b.example,41555%05u", row, row);
+		text_literal(&request, "'}\0");
+		guard.memo = memo_name_of(turn ? memo : NULL, SLICE("default"), 0, 0);
+		tools.scanner.decided_bytes = 0;
+		assert_true(guard_parse(&guard, tools.json, json_of(request.data)));
+		if (turn)
+			assert_string_equal(personal_hide(&guard, tools.json).data, expected);
+		else
+			snprintf(expected, sizeof(expected), "%s", personal_hide(&guard, tools.json).data);
+		assert_non_null(strstr(expected, "<EMAIL_2000>,<PHONE_2000>"));
+		assert_int_equal(tools.scanner.decided_bytes > ROWS, turn < 2);
+		close_guard(NULL);
+		open_guard(NULL);
+	}
+	memo_close(memo);
+}
+
 SPEC(the_turns_are_numbered_last)
 {
 	expect_hidden("{'messages':['a@b.example'],'system':'c@d.example'}",
@@ -482,6 +511,7 @@ SPEC(a_row_keeps_the_newest_placeholders)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(the_turns_are_numbered_last),
+		TEST(a_later_turn_does_not_search_a_long_table_again),
 		TEST(a_large_copy_may_outgrow_its_room_which_is_then_temporary),
 		TEST(an_object_whose_strings_alone_are_masked_needs_no_second_parse),
 		TEST(no_placeholder_stands_for_a_line_break_or_a_quote_of_a_password),
