@@ -5,7 +5,17 @@
 #include "route/metering/limits/user.h"
 #include "route/metering/money/calendar.h"
 
+#include <errno.h>
+
 enum { KEYS_MAX = 200, ROW_BYTES = 4096 };
+
+/* A request's keys, while their owners get meters. */
+struct asked {
+	struct request *request;
+	struct slice ids, unseen_ids;
+	unsigned count;
+	struct limit_user_opening owner;
+};
 
 /* The window with the least money left. */
 struct tightest {
@@ -38,13 +48,19 @@ static void weigh(const struct request *request, const struct budget_scope *scop
 	}
 }
 
-/* An owner has a meter once they have called since the start. */
+static struct person_terms owner_terms(
+	const struct request *request, const struct limit_subject *subject, const struct key_settings *key)
+{
+	return people_terms_with_key(&request->snapshot->keys->people, subject->workspace, key,
+		slice_of_string(key->user), request->received_wall_ns);
+}
+
+/* An owner lacks a meter if they have no budget, or if there is no room for one. */
 static void weigh_owner(const struct request *request, const struct limit_subject *subject,
 	const struct key_settings *key, struct tightest *tightest)
 {
 	const struct limit_entry *user = limit_user_find(request->worker->limits->book, key->workspace, key->user);
-	const struct person_terms terms = people_terms_with_key(&request->snapshot->keys->people, subject->workspace,
-		key, slice_of_string(key->user), request->received_wall_ns);
+	const struct person_terms terms = owner_terms(request, subject, key);
 	struct budget_scope scope;
 
 	if (!user)
@@ -70,10 +86,14 @@ static const char *refusal_of(
 	return tightest->is_used_up ? "budget" : NULL;
 }
 
+static const struct limit_subject *subject_of(const struct request *request, const struct key_settings *key)
+{
+	return key && !key->revoked_at_ns ? limit_subject_of(request->snapshot->limits, key) : NULL;
+}
+
 static void print_standing(const struct request *request, const struct key_settings *key, struct text *json)
 {
-	const struct limit_subject *subject =
-		key->revoked_at_ns ? NULL : limit_subject_of(request->snapshot->limits, key);
+	const struct limit_subject *subject = subject_of(request, key);
 	struct tightest tightest = {.is_used_up = false};
 	enum budget_place place;
 
@@ -100,12 +120,78 @@ static void print_standing(const struct request *request, const struct key_setti
 	text_char(json, '}');
 }
 
+/* Takes the first id off `ids`. NULL: the admin sees no such key. */
+static const struct key_settings *take_key(const struct request *request, struct slice *ids)
+{
+	return bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, slice_cut(ids, ','));
+}
+
+static void answer(struct asked *asked)
+{
+	struct request *request = asked->request;
+	struct text json = arena_text(&request->arena, (asked->count + 1) * (size_t)ROW_BYTES);
+
+	text_literal(&json, "{\"data\":[");
+	while (asked->ids.size) {
+		const struct key_settings *key = take_key(request, &asked->ids);
+
+		if (key)
+			print_standing(request, key, &json);
+	}
+	text_literal(&json, "]}\n");
+	request_answer_json(request, &json);
+}
+
+static void open_next_owner(struct asked *asked);
+
+static void on_owner_opened(struct limit_user_opening *opening)
+{
+	struct asked *asked = container_of(opening, struct asked, owner);
+	struct request *request = asked->request;
+
+	if (opening->binding.result == -ENOMEM)
+		request_refuse_memory(request);
+	else if (!request->gone)
+		open_next_owner(asked);
+	request_release(request);
+}
+
+/* A person's first call makes their meter, so one who has not called this process gets it here. Then it answers. */
+static void open_next_owner(struct asked *asked)
+{
+	struct request *request = asked->request;
+	const struct worker *worker = request->worker;
+
+	while (asked->unseen_ids.size) {
+		const struct key_settings *key = take_key(request, &asked->unseen_ids);
+		const struct limit_subject *subject = subject_of(request, key);
+		struct person_terms terms;
+
+		if (!subject || !subject->workspace || !key->user ||
+			limit_user_find(worker->limits->book, key->workspace, key->user))
+			continue;
+		terms = owner_terms(request, subject, key);
+		if (!budget_has_amount(terms.budget.nusd))
+			continue;
+		asked->owner = (struct limit_user_opening){.binding = {worker->limits->book, worker->services->store,
+								   subject->workspace, key->user, .terms = terms},
+			.shard = worker->shard,
+			.binding_thread = worker->services->tenancy_thread,
+			.done = on_owner_opened,
+			.is_shown = true};
+		request_hold(request);
+		limit_user_open(&asked->owner);
+		return;
+	}
+	answer(asked);
+}
+
 static void admin_standing(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, ids = SLICE_NONE;
 	unsigned count = 0;
 	bool good = true;
-	struct text json;
+	struct asked *asked;
 
 	while (good && request_next_parameter(request, &rest, &name, &ids))
 		good = slice_equal(name, SLICE("keys"));
@@ -116,17 +202,11 @@ static void admin_standing(struct request *request)
 			SLICE("The only parameter is keys: up to 200 ids, with commas between."), name);
 		return;
 	}
-	json = arena_text(&request->arena, (count + 1) * (size_t)ROW_BYTES);
-	text_literal(&json, "{\"data\":[");
-	while (ids.size) {
-		const struct key_settings *key =
-			bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, slice_cut(&ids, ','));
-
-		if (key)
-			print_standing(request, key, &json);
-	}
-	text_literal(&json, "]}\n");
-	request_answer_json(request, &json);
+	asked = page_alloc(request, sizeof(*asked));
+	if (!asked)
+		return;
+	*asked = (struct asked){.request = request, .ids = ids, .unseen_ids = ids, .count = count};
+	open_next_owner(asked);
 }
 
 const struct route admin_standing_routes[] = {

@@ -116,6 +116,29 @@ const tests = {
     }
   },
 
+  async "after a restart, a key's standing has the budget of an owner who has not called since"(world) {
+    const keys = [];
+    for (const user of ["spent", "thrifty"]) {
+      const key = await send(world, "POST", "keys", { name: "k", workspace: "ours", user });
+      const { cost } = await receiptOf(world, (await use(world, key)).id);
+      const budget = { monthly_usd: user === "spent" ? cost.total_usd : 1 };
+      await send(world, "PATCH", `people/${user}?workspace=ours`, { budget });
+      keys.push(key);
+    }
+    const standing = async () => (await get(world, `standing?keys=vk_none,${keys.map(({ id }) => id)}`)).data;
+    const before = await standing();
+    assert.deepEqual(
+      before.map(({ refused, budget }) => [refused, budget.id]),
+      [
+        ["budget", "spent"],
+        [null, "thrifty"],
+      ],
+    );
+    await world.restart();
+    assert.deepEqual(await standing(), before);
+    assert.deepEqual([(await use(world, keys[0])).status, (await use(world, keys[1])).status], [402, 200]);
+  },
+
   async "keys and their budgets are found by ids, within the admin's bounds"(world) {
     const make = async (team) =>
       (await send(world, "POST", "keys", { name: "k", workspace: "ours", team, budget: { daily_usd: 5 } })).id;
