@@ -20,6 +20,7 @@ import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { type Tenants, keyUrl } from "../lib/tenants";
 import { zoned, zonedMinute } from "../lib/zone";
+import { Items } from "./affected";
 import { Used } from "./budgets";
 import { Revoke } from "./keys";
 import { RefusedSince } from "./last_use";
@@ -179,6 +180,27 @@ export function PersonalKeys({ workspace, team, search }: Record<"workspace" | "
             columns={[{ title: "Person", cell: person, sortBy: ({ user }) => user }, ...ownKeyColumns()]}
           />
         </Card>
+      )}
+    </div>
+  );
+}
+
+/** The keys that offboarding revokes, since an application may depend on one. */
+export function KeysToRevoke({ workspace, id, team }: Who) {
+  const [owned, own] = [useList<Key>(ownedKeysPath(workspace, id), Infinity), usePersonalKeys(workspace, id)];
+  const names = [...owned.rows.filter(({ status }) => status !== "revoked"), ...own.rows]
+    .filter((key) => !team || key.team === team)
+    .map(({ name }) => name);
+  return (
+    <div aria-busy={owned.loading || own.loading}>
+      <Failure error={owned.error ?? own.error} />
+      {names.length > 0 && (
+        <>
+          <p>
+            <b>These keys are revoked for good:</b>
+          </p>
+          <Items of={names} />
+        </>
       )}
     </div>
   );

@@ -69,6 +69,8 @@ interface Kind {
   noun?: [one: string, several: string];
   /** The id of a text that no source knows. Receipts and records outlast what they name. */
   otherwise?: (text: string) => string;
+  /** The filters that an earlier text may have set. */
+  clears?: Query;
 }
 
 const KINDS: Record<string, Kind | undefined> = {
@@ -77,6 +79,7 @@ const KINDS: Record<string, Kind | undefined> = {
     searches: [people, keys],
     lookups: [recorded("run", "/admin/receipts")],
     noun: ["person, key or run", "people or keys"],
+    clears: { user: "", key: "", run: "" },
   },
   user: { searches: [people] },
   team: { lookups: [listed("team", "/admin/teams", ALL)] },
@@ -113,12 +116,12 @@ export async function resolve(filter: string, typed: string): Promise<Query> {
   const kind = KINDS[filter];
   const text = kind ? unwrapped(typed) : typed.trim();
   if (filter === "search" && /^(req_\w+)?$/.test(text)) return { id: text };
-  if (!kind || !text || isId(text)) return { [filter === "search" ? "key" : filter]: text };
+  if (!kind || !text || isId(text)) return { ...kind?.clears, [filter === "search" ? "key" : filter]: text };
   const { searches = [], lookups = [], noun, otherwise = String } = kind;
   const found = await find([...searches, ...lookups], text);
   const [first, second] = exactly(found, text) ?? (noun ? found : []);
   if (second) throw new Error(`Several ${noun?.[1] ?? "names"} match. Choose one.`);
-  if (first) return { [first.filter]: first.id };
+  if (first) return { ...kind.clears, [first.filter]: first.id };
   if (noun) throw new Error(`No ${noun[0]} matches.`);
   return { [filter]: otherwise(text) };
 }

@@ -1,4 +1,4 @@
-// The top of the overview: which providers are down, which credentials are rejected, and which settings name what is gone.
+// The top of the overview: which providers are down or paused, which credentials are rejected, and which settings name what is gone.
 import { ProviderWords } from "../components/cause";
 import { Failure } from "../components/layout";
 import { Banner } from "../components/refusal";
@@ -48,13 +48,27 @@ function Outage({ subject, rows }: { subject: string; rows: Deployment[] }) {
   );
 }
 
+/** A pause has no end, and makes no provider look as if it failed. */
+function Pause({ name }: { name: string }) {
+  return (
+    <Banner tone="warn" title={`${name} is paused`}>
+      It gets no calls, so those that nothing else can serve get 503.{" "}
+      <a href={pageUrl("providers", { q: name })}>See the provider</a>
+    </Banner>
+  );
+}
+
 export function Outages({ from }: { from: Deployments }) {
   const out = from.data?.data.filter((each) => isOut(each) || each.failing) ?? [];
+  const paused = from.data?.data.filter((each) => each.provider_disabled) ?? [];
   return (
     <div class="stack outages" aria-busy={from.loading}>
       <Failure error={from.error} />
       {[...new Set(out.map(subjectOf))].map((subject) => (
         <Outage key={subject} subject={subject} rows={out.filter((each) => subjectOf(each) === subject)} />
+      ))}
+      {[...new Set(paused.map(providerOf))].map((name) => (
+        <Pause key={name} name={name} />
       ))}
     </div>
   );

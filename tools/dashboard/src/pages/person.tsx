@@ -2,7 +2,7 @@
 import { FormOpener } from "../components/actions";
 import { Failure, Notice, Page } from "../components/layout";
 import { Missing } from "../components/objects";
-import { KeysOfPerson, OwnedKeys } from "../components/people";
+import { KeysOfPerson, KeysToRevoke, OwnedKeys } from "../components/people";
 import { PersonBudget } from "../components/person_budget";
 import { Banner, LastRefusal, RefusalBanner } from "../components/refusal";
 import { Clients, CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
@@ -43,10 +43,11 @@ function Offboard({ person, others, tenants }: { person: Profile; others?: Perso
       onSubmit={() => offboard(person)}
     >
       {boundTo() === "team"
-        ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their own keys of that team. ` +
+        ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their keys of that team. ` +
           "If they leave the company, an admin of the workspace has to offboard them too."
-        : "This disables them, ends their admin role, revokes their own keys, and forgets their accounts at MCP servers."}{" "}
+        : "This disables them, ends their admin role, revokes their keys, and forgets their accounts at MCP servers."}{" "}
       Their calls in flight end, and their receipts stay. What still works is listed afterwards.
+      <KeysToRevoke {...person} team={boundTo() === "team" ? person.team : null} />
       {others?.map(otherId)}
     </FormOpener>
   );

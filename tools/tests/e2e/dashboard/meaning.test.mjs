@@ -124,6 +124,9 @@ const tests = {
     await tab.click("Clear");
     await enter(tab, "Search", "refactor-7");
     assert.deepEqual(await column(tab, "Receipts", "Cached"), ["75%"]);
+    await admin(world, "POST", "keys", { name: "of somebody else" });
+    await enter(tab, "Search", "of somebody else");
+    assert.deepEqual(Object.keys(address(tab)), ["key"], "a search takes the place of the one before");
     await enter(tab, "Search", "nobody");
     await tab.sees("No person, key or run matches.");
     const [{ request_id }] = (await admin(world, "GET", "receipts?run=refactor-7")).data;
@@ -220,9 +223,14 @@ const tests = {
     assert.deepEqual([await statuses(), world.calls.map(({ secret }) => secret)], [[503, 200], ["sk-south"]]);
     assert.equal((await exposed())[0], "north/aloneNo healthy provider");
     await tab.inspect("provider-paused");
+    await tab.go("Overview");
+    await tab.sees("north is paused");
+    await tab.top.getByRole("link", { name: "See the provider" }).click();
     await tab.click("Resume", north);
     await tab.click("Resume");
     assert.deepEqual(await statuses(), [200, 200]);
+    await tab.go("Overview");
+    assert.doesNotMatch(await tab.top.textContent(), /paused/);
   },
 
   async "Keys: a row disables at once, and Revoke names who would notice"(tab, world) {

@@ -54,6 +54,7 @@ export const people = {
     assert.ok((await tab.table("Virtual keys"))[0].Key.startsWith(name));
     await tab.inspect("owner-person");
     await tab.click("Offboard");
+    assert.deepEqual(await tab.top.locator("li").allTextContents(), [name]);
     await tab.click("Offboard");
     await tab.sees(`Offboarded ${user}`);
     assert.equal((await call(world, secret)).error.code, "revoked_api_key");
