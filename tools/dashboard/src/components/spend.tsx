@@ -58,14 +58,22 @@ function useSteps(query: Query): Resource<Breakdown> & { inUtcDays: boolean } {
   return inUtcDays ? { ...days, inUtcDays } : { ...zoned, loading: zoned.loading || days.loading, inUtcDays };
 }
 
-/** With `daily` it reads the daily totals, which take no filters. */
-export function Forecast({ query, daily = false }: { query: Query; daily?: boolean }) {
+interface ForecastProps {
+  query: Query;
+  daily?: boolean; // It reads the daily totals, which take no filters.
+  monthNusd?: Nusd; // With the month's spend so far, it reads only the last week.
+}
+
+export function Forecast({ query, daily = false, monthNusd }: ForecastProps) {
   const clockMs = toClock(Date.now());
-  const since = iso(fromClock(Math.min(monthClockMs(clockMs, 0), Date.parse(day(clockMs - FORECAST_BASIS_MS)))));
+  const [monthMs, weekMs] = [monthClockMs(clockMs, 0), Date.parse(day(clockMs - FORECAST_BASIS_MS))];
+  const since = iso(fromClock(monthNusd === undefined ? Math.min(monthMs, weekMs) : weekMs));
   const hours = useSteps({ ...query, by: "hour", since, until: null });
   const days = useDailyTotals(daily, "day", since);
   const steps = daily ? days : hours;
   const spent = steps.data?.data.map((row) => ({ startMs: stepClockMs(row.name), usd: approximateUsd(row.spend_usd) }));
+  const earlierNusd = steps.data && monthMs < weekMs ? (monthNusd ?? 0n) - steps.data.total.spend_usd : 0n;
+  if (earlierNusd > 0n) spent?.push({ startMs: monthMs, usd: approximateUsd(earlierNusd) });
   return (
     <span
       aria-busy={steps.loading}

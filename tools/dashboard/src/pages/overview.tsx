@@ -51,18 +51,25 @@ function useStarts() {
 }
 
 /** The receipts of a node that is down are out of reach, so the daily totals then stand in. */
-function useSpend(by: string, since: string, { then = "", totalsBy = by, limit = 0 }) {
-  const receipts = useGet<Breakdown>(withQuery(BREAKDOWN, { by, then, since, limit }));
+function useSpend(by: string, since: string, { then = "", totalsBy = by, limit = 0, enabled = true }) {
+  const receipts = useGet<Breakdown>(enabled ? withQuery(BREAKDOWN, { by, then, since, limit }) : null);
   const absent = receipts.data?.unanswered ?? [];
   const totals = useDailyTotals(absent.length > 0, totalsBy, since, then);
   return absent.length && !totals.error ? { ...totals, absent } : { ...receipts, absent: [] };
 }
 
-function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: string; groups: Groups }) {
+interface SpendersProps {
+  by: keyof typeof SPENDERS;
+  since: string;
+  groups: Groups;
+  known?: Breakdown; // if the page has loaded it already
+}
+
+function Spenders({ by, since, groups, known }: SpendersProps) {
   const { title, empty } = SPENDERS[by];
   // A person's page needs their workspace. Each workspace may also have a row without a name.
   const then = by === "user" ? "workspace" : undefined;
-  const breakdown = useSpend(by, since, { then, limit: SPENDERS_ASKED });
+  const breakdown = useSpend(by, since, { then, limit: SPENDERS_ASKED, enabled: !known });
   const all = (
     <a href={pageUrl("cost", { by, then, since })} aria-label={`All ${title.toLowerCase()}`}>
       All
@@ -70,7 +77,7 @@ function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: str
   );
   return (
     <Card title={title} actions={all}>
-      <Loaded from={breakdown}>
+      <Loaded from={known ? { data: known, loading: false } : breakdown}>
         {({ data, total }) => (
           <Table<Row>
             label={title}
@@ -88,7 +95,15 @@ function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: str
   );
 }
 
-function WhoSpends({ starts, groups }: { starts: Record<keyof typeof PERIODS, string>; groups: Groups }) {
+function WhoSpends({
+  starts,
+  groups,
+  monthByTeam,
+}: {
+  starts: Record<keyof typeof PERIODS, string>;
+  groups: Groups;
+  monthByTeam?: Breakdown;
+}) {
   const period = param("period") === "week" ? "week" : "month";
   const hasOneTeam = me.value?.bounds?.teams?.length === 1;
   return (
@@ -104,7 +119,14 @@ function WhoSpends({ starts, groups }: { starts: Record<keyof typeof PERIODS, st
         </div>
       </div>
       <div class="columns narrow">
-        {!hasOneTeam && <Spenders by="team" since={starts[period]} groups={groups} />}
+        {!hasOneTeam && (
+          <Spenders
+            by="team"
+            since={starts[period]}
+            groups={groups}
+            known={period === "month" ? monthByTeam : undefined}
+          />
+        )}
         <Spenders by="key" since={starts[period]} groups={groups} />
         <Spenders by="user" since={starts[period]} groups={groups} />
       </div>
@@ -113,12 +135,12 @@ function WhoSpends({ starts, groups }: { starts: Record<keyof typeof PERIODS, st
 }
 
 function Month({
-  data,
-  total,
   starts,
   deployments,
   daily,
+  ...month
 }: Breakdown & { daily: boolean; starts: ReturnType<typeof useStarts>; deployments: Deployments }) {
+  const { data, total } = month;
   const groups = useGroups();
   const recent = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "error_code", since: starts.lastDay }));
   const [budgets, tenants] = [useAllBudgets(), useTenants()];
@@ -136,7 +158,9 @@ function Month({
               <Money of={total.spend_usd} />
             </a>
           ),
-          "Forecast for this month": <Forecast query={{}} daily={daily} />,
+          "Forecast for this month": (
+            <Forecast query={{}} daily={daily} monthNusd={daily ? undefined : total.spend_usd} />
+          ),
           "Saved this month": (
             <a href={cost}>
               <Money of={total.savings_usd} />
@@ -167,7 +191,7 @@ function Month({
           ))}
         <BudgetsAtRisk budgets={budgets} />
       </div>
-      <WhoSpends starts={starts} groups={groups} />
+      <WhoSpends starts={starts} groups={groups} monthByTeam={daily ? undefined : month} />
       <div class="heading">
         <h2>What failed in the last 24 hours</h2>
       </div>
