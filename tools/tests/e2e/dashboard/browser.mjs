@@ -33,6 +33,8 @@ const FLAGS = [
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ];
 
+export const API = /\/admin\/|\/v1\/me\b/; // the admins' and the holders'
+
 export async function launch() {
   // The shell has the same engine, and takes less time because it draws no toolbar for each window.
   const inPath = (program) => process.env.PATH.split(":").map((folder) => path.join(folder, program));
@@ -165,7 +167,7 @@ export class Tab {
     await this.idle();
   }
 
-  // Each GET of the admin API fails, until the function that this returns is called.
+  // Each GET of the API fails, until the function that this returns is called.
   async failReads({ afterWrite = false } = {}) {
     let fails = !afterWrite;
     function answer(route) {
@@ -174,8 +176,8 @@ export class Tab {
       return fails && reads ? route.fulfill({ status: 503, body: "" }) : route.fallback();
     }
     this.expectFailure("503");
-    await this.page.route(/\/admin\//, answer);
-    return () => this.page.unroute(/\/admin\//, answer);
+    await this.page.route(API, answer);
+    return () => this.page.unroute(API, answer);
   }
 
   async press(...keys) {

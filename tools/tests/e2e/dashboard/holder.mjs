@@ -4,6 +4,7 @@ import { MASTER_KEY, chat, eventually, freePort, openWorld, post, run } from "..
 import { ROUTES, callAs, holdersConfiguration, secretOf } from "../support/holders.mjs";
 import { startRealIssuer } from "../support/issuers.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
+import { walk, watchWrites } from "./walk.mjs";
 
 const PYTHON = new URL("../../.venv/bin/python", import.meta.url).pathname;
 
@@ -11,7 +12,7 @@ async function open(build) {
   const [port, adminPort] = [await freePort(), await freePort()],
     home = [`http://127.0.0.1:${port}/ui/`];
   const issuer = await startRealIssuer({
-    people: { ada: { email: "ada@example.org" } },
+    people: { ada: { email: "ada@example.org" }, eve: { email: "eve@example.org" } },
     clients: [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }],
   });
   const extraModels = "  - { id: other/vectors, provider: mock, upstream_model: mock, capabilities: [embeddings] }\n";
@@ -35,6 +36,19 @@ async function open(build) {
 async function show(tab, name) {
   await tab.open("me", null);
   await tab.submit({ "Virtual key": secretOf(name) }, "Show");
+}
+
+async function signInAs(tab, world, name) {
+  const { page } = tab;
+  tab.expectFailure("404.*/admin/me");
+  await eventually(async () => (await admin(world, "GET", "issuers")).data[0].token_endpoint, "discovery");
+  await page.context().clearCookies(); // the issuer's, of an earlier test
+  await tab.open("me", null);
+  await page.getByRole("button", { name: /^Sign in with/ }).click();
+  await page.locator("input[name=login]").fill(name);
+  await page.getByRole("button", { name: "Enter" }).click();
+  await tab.sees(`${name}@example.org · Team lab`);
+  await tab.idle();
 }
 
 const tests = {
@@ -124,15 +138,8 @@ const tests = {
 
   async "a person signs in, and sees nothing of the key that she shares"(tab, world) {
     const { page } = tab;
-    tab.expectFailure("404.*/admin/me");
-    await eventually(async () => (await admin(world, "GET", "issuers")).data[0].token_endpoint, "discovery");
     await callAs(world, { key: secretOf("staff") });
-    await tab.open("me", null);
-    await page.getByRole("button", { name: /^Sign in with/ }).click();
-    await page.locator("input[name=login]").fill("ada");
-    await page.getByRole("button", { name: "Enter" }).click();
-    await tab.sees("ada@example.org · Team lab");
-    await tab.idle();
+    await signInAs(tab, world, "ada");
     assert.equal(await tab.fact("Requests"), "0");
     await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
     await tab.click("Copy token");
@@ -195,6 +202,25 @@ const tests = {
     assert.equal((await poll()).error, "authorization_pending");
     await tab.click("Confirm");
     await callAs(world, { key: (await poll()).access_token });
+  },
+
+  async "each form and button of a person's page survives the mishaps"(tab, world) {
+    // The walk refreshes more often than a holder may, so each figure is fetched once.
+    const figures = new Map();
+    await tab.page.route(/\/v1\/me(\/(spend|calls|runs|accounts)\b|$)/, async (route) => {
+      const [path] = route.request().url().split("since=");
+      const figure = figures.get(path) ?? route.fetch().then((response) => response.json());
+      figures.set(path, figure);
+      return route.fulfill({ json: await figure });
+    });
+    await signInAs(tab, world, "eve");
+    await tab.page.context().grantPermissions(["clipboard-write"]);
+    const writes = await watchWrites(tab);
+    // The first walk makes a key, whose buttons the second finds.
+    for (let round = 0; round < 2; round++) {
+      await walk(tab, writes, () => tab.click("Refresh"));
+      assert.equal((await tab.table("Your keys")).length, 1);
+    }
   },
 };
 

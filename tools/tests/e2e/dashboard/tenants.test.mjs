@@ -191,8 +191,12 @@ const tests = {
     for (const { name, refuser, since } of keys)
       assert.equal(rows.find((row) => row.Key.startsWith(name)).Status.replace(since, ""), refuser);
     await tab.inspect("keys-refused");
-    await tab.page.setViewportSize({ width: 1280, height: 2400 }); // Only a row in sight asks since when.
     await tab.go("Budgets");
+    // Only a row in sight asks since when.
+    for (const mark of await tab.top.locator('table[aria-label="Budgets"] .badge > [aria-busy]').all()) {
+      await mark.scrollIntoViewIfNeeded();
+      await mark.getByText("since").waitFor();
+    }
     assert.equal((await tab.table("Budgets")).filter((row) => row.Outlook.startsWith("Refusing since")).length, 6);
     await tab.inspect("budgets-refused");
     assert.match((await tab.table("Refused people"))[0].Reason, /^ada's daily budget has \$0.05 left/);

@@ -1,5 +1,6 @@
 // Finds each button and form of each page by itself, so a new one is covered too.
 import assert from "node:assert/strict";
+import { API } from "./browser.mjs";
 
 const MENU_ENTRIES = 12;
 const TYPED = "7"; // a name, a number, an amount and JSON
@@ -48,24 +49,30 @@ const typedCount = (tab) =>
 async function explore(tab, writes, way = []) {
   const found = [];
   for (const label of new Set(await labelsOf(tab))) {
+    if (label.endsWith("Sign out")) continue;
     const button = await buttonOf(tab, label);
     if (!button) continue;
     await tab.doubleClick(button, writes);
     if ((await dialogs(tab)) > way.length) found.push(...(await explore(tab, writes, [...way, label])));
     if ((await dialogs(tab)) > way.length) await tab.press("Escape");
+    if ((await dialogs(tab)) > way.length) await tab.click("Close"); // A new secret outlasts Escape.
     if (await tab.top.locator(":popover-open").count()) await tab.press("Escape");
   }
   const typed = await tryForms(tab, writes);
   return typed ? [...found, { way, typed }] : found;
 }
 
-async function walk(tab, writes) {
+async function refreshByKey(tab) {
+  await tab.page.locator("main").focus();
+  await tab.press("r");
+}
+
+export async function walk(tab, writes, refresh = () => refreshByKey(tab)) {
   const title = await tab.title(),
     forms = await explore(tab, writes),
     labels = await labelsOf(tab);
   const mend = await tab.failReads();
-  await tab.page.locator("main").focus();
-  await tab.press("r");
+  await refresh();
   assert.deepEqual([await tab.title(), await labelsOf(tab)], [title, labels], `a failed refresh of ${title}`);
   await mend();
   await tab.reload();
@@ -77,10 +84,10 @@ async function walk(tab, writes) {
   console.log(`          ${title}: ${new Set(labels).size} buttons, ${forms.length} places with a draft`);
 }
 
-async function watchWrites(tab) {
+export async function watchWrites(tab) {
   const writes = { count: 0, areStale: false };
   tab.expectFailure("(400|404|409|412|503)");
-  await tab.page.route(/\/admin\//, (route) => {
+  await tab.page.route(API, (route) => {
     if (route.request().method() === "GET") return route.fallback();
     writes.count++;
     const error = { code: "precondition_failed", message: "Somebody has changed it." };
