@@ -8,7 +8,10 @@
 
 enum { AMOUNT_BITS = 40 };
 
-/* Shares, in percent of what the others leave free. */
+/*
+ * Shares, in percent of what the others leave free: of an address whose key is not known yet, of a workspace's requests
+ * that wait unread, and of a team's new requests and its calls that have begun. A socket's short message has begun.
+ */
 enum { ADDRESS_PERCENT = 20, WAITING_PERCENT = 50, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67 };
 enum { ALL_TEAMS_ARRIVING_PERCENT = 85, ALL_TEAMS_BEGUN_PERCENT = 90 };
 

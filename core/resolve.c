@@ -116,6 +116,7 @@ static void ask(struct resolve_query *query);
 
 /* ---- the search after a failure ---- */
 
+/* A search through the first six domains of resolv.conf, and the name itself. */
 struct search {
 	struct resolve_query *query;
 	struct __res_state configuration; /* the C library's, since c-ares does not tell its domains */

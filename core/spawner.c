@@ -23,6 +23,10 @@ static void warn(const struct spawner *spawner, const struct shard *shard, int e
 			sizeof(fields) / sizeof(fields[0]));
 }
 
+/*
+ * A failure is logged, and tried again each second. Until then the thread's work and a shutdown wait, and backups and
+ * upgrades are refused.
+ */
 static void try_start(struct timer *retry)
 {
 	struct shard *shard = container_of(retry, struct shard, deferred.retry), *own = shard->deferred.spawner;

@@ -40,7 +40,10 @@ static bool has_strong_key(const DecodedCert *cert)
 	return cert->keyOID == ED25519k;
 }
 
-/* wolfSSL's bits will not do: it tells usages apart by the sum of their identifiers' bytes, which others share. */
+/*
+ * wolfSSL's bits will not do: it tells usages apart by the sum of their identifiers' bytes, which others share. An
+ * extendedKeyUsage has to list the purpose itself: anyExtendedKeyUsage is not enough.
+ */
 static bool may_serve(const DecodedCert *cert, enum tls_purpose purpose)
 {
 	struct slice usages = slice_of(cert->extExtKeyUsageSrc, cert->extExtKeyUsageSz);
@@ -73,6 +76,7 @@ int tls_fitness_of_peer(const DecodedCert *cert, enum tls_purpose purpose)
 	return fitness_of_any(cert, purpose);
 }
 
+/* An issuer has CA:TRUE, or is a root of version 1. Its keyUsage, if it has one, lists keyCertSign. */
 int tls_fitness_of_issuer(const DecodedCert *cert, enum tls_purpose purpose, unsigned below_count)
 {
 	bool is_old_root = cert->version == VERSION_1 && cert->selfSigned; /* that version has no extensions */

@@ -134,7 +134,10 @@ static bool servers_are_idle(const struct gateway_shard *gs)
 	return http_server_idle(gs->server) && (!gs->admin_server || http_server_idle(gs->admin_server));
 }
 
-/* The client only sees a failed handshake, so the log has to say what would admit it. */
+/*
+ * The client only sees a failed handshake, so the log has to say what would admit it. Each shard warns of clients
+ * without an allowed TLS version at most once a minute.
+ */
 static void warn_of_old_tls(struct gateway_shard *gs)
 {
 	uint64_t count = gs->tls->counts.failed[TLS_SERVER_SIDE][TLS_CAUSE_VERSION], now_ns = shard_now_ns(gs->shard);

@@ -103,6 +103,7 @@ static bool is_for_verifying(const struct json_parser *json, json_ref jwk)
 	return false;
 }
 
+/* An RSA key that has an `alg` of its own verifies only tokens with that one. */
 static bool read_key(const struct json_parser *json, json_ref jwk, struct public_key *key)
 {
 	struct slice type = jwt_member_text(json, jwk, SLICE("kty")), id = jwt_member_text(json, jwk, SLICE("kid"));

@@ -8,6 +8,10 @@
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
+/*
+ * An id with over 128 bytes or control characters, or that somebody else could get, is replaced by "sha256:" and the
+ * hash of the issuer's URL, "#" and the value of the user_claim.
+ */
 enum { SUBJECT_BYTES_MAX = 1024, ISSUER_BYTES_MAX = 1024 };
 
 #define DIGEST_PREFIX "sha256:"
@@ -319,6 +323,10 @@ static bool take_name(struct slice name, struct person *person)
 	return true;
 }
 
+/*
+ * The audit log names a person by the first of name_claim, email, preferred_username and name that the token has, or
+ * else by their id. A receipt's user_name is the name_claim, if that has at most 128 bytes. A batch's lines have none.
+ */
 static void read_name(const struct json_parser *json, struct person *person)
 {
 	static const char *const usual[] = {"email", "preferred_username", "name"};

@@ -90,6 +90,7 @@ static struct slice without_final_dot(struct slice name)
 	return slice_of(name.data, name.size - slice_ends_with(name, SLICE(".")));
 }
 
+/* A domain includes its subdomains, with or without "." or "*." before it. */
 static bool parse_entry(struct slice text, struct bypass_entry *entry)
 {
 	struct url_parts parts;

@@ -8,6 +8,9 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+/*
+ * A longer list is cut, and its count gives the full number. An effect's `before` and `after` are cut after 512 bytes.
+ */
 enum {
 	ERRORS_BYTES = 1 << 20, /* holds CONFIG_COMPLAINTS_MAX lines */
 	LIST_BYTES = 32 << 10,

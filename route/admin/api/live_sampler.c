@@ -11,6 +11,7 @@
 
 #include <sys/param.h>
 
+/* Of more than 16 changes in one second, the stream reports the last 16. */
 enum {
 	CHANGES_A_SAMPLE = 16,  /* a bulk change must not push the samples out of the feed */
 	RECORDS_A_SAMPLE = 256, /* audit records read, public or not */

@@ -9,6 +9,12 @@
 
 #include <sys/param.h>
 
+/*
+ * An object counts as its fixed size or as that of its compiled tables, whichever is larger, so it can take twice as
+ * much. A name or address that was removed from a budget's `models` or a project counts 4 KiB until the next start. A
+ * change of a team or workspace leaves an old version of its keys' limits to open calls, and one of a project or
+ * connection leaves the tables of all projects. Each owner may exceed its share of those by its stored size.
+ */
 enum {
 	MEBIBYTE = 1 << 20,
 	MEMORY_PARTS = 8, /* stored tenants get one of them, unless admin.stored_bytes is set */

@@ -219,6 +219,7 @@ static bool has_wildcard_for(const struct settings *settings, const struct deplo
 	return false;
 }
 
+/* No edit is refused for such a name, nor for a removed key or credential, or a name that was dead already. */
 bool reference_lost_by_list(
 	const struct referents *before, const struct referents *after, const struct reference *reference)
 {

@@ -207,6 +207,7 @@ static const char *kind_name(unsigned kind)
 	return names[kind];
 }
 
+/* Hints are dropped beyond 200 of one kind in a second, and if their name is longer than 255 bytes. */
 static void print_metrics(void *context, struct text *text)
 {
 	static const struct metrics_row rows[] = {

@@ -176,6 +176,10 @@ static void uncount_pending(const struct webhook *hook, unsigned shares_max)
 		tally_subtract(&hook->own->alerts, names[i], 1);
 }
 
+/*
+ * On each shard, the workspaces' webhooks share 1,024 places, and the teams' another 1,024. A webhook may exceed its
+ * share by 16 alerts, but all teams of a workspace together by only 64.
+ */
 static bool has_room(struct tally *tally, enum pool pool, const struct slice *names, unsigned count)
 {
 	uint64_t room = PENDING_ALERTS_MAX, own = tally_get(tally, names[count - 1]);
@@ -256,6 +260,7 @@ static void failed(struct webhook *hook)
 	give_back(hook, WEBHOOK_FAILED);
 }
 
+/* The name is resolved for each attempt, and checked against private_networks.allow as it was at the first. */
 static void on_posted(struct post *post)
 {
 	struct webhook *hook = container_of(post, struct webhook, post);

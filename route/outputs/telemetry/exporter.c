@@ -127,7 +127,10 @@ void export_target_free(struct export_target *target)
 
 /* ---- the next request ---- */
 
-/* The shards take turns, so that a busy one does not starve the others. */
+/*
+ * The shards take turns, so that a busy one does not starve the others. Spans go five times a second, and up to 100
+ * times while many wait. A shard queues 4,096, and drops further ones.
+ */
 static void add_spans(struct exporter *exporter, struct otlp_request *request)
 {
 	const struct telemetry *telemetry = exporter->telemetry;
@@ -266,6 +269,7 @@ static uint64_t take_rejection(struct exporter *exporter)
 	return MIN(rejection.count, exporter->span_count);
 }
 
+/* A collector's Retry-After is followed for up to 120 s. */
 static void on_posted(struct post *post)
 {
 	struct exporter *exporter = container_of(post, struct exporter, post);

@@ -271,7 +271,10 @@ static int repair_body(struct attempt *attempt)
 	return 0;
 }
 
-/* The limit of JSON values allows for embeddings, the densest responses: "-12," per dimension when quantised. */
+/*
+ * The limit of JSON values allows for embeddings, the densest responses: "-12," per dimension when quantised. A
+ * response may have http.max_json_values values, or one for every four bytes of its limit if that is more.
+ */
 int collect_parse(struct attempt *attempt, struct slice document)
 {
 	enum { BYTES_PER_VALUE = 4 };

@@ -55,6 +55,7 @@ static void print_issuers(const struct request *request, struct text *json)
 	text_literal(json, "]}\n");
 }
 
+/* The document is served for any project id, so that nobody learns which projects exist. */
 static void print_resource(const struct request *request, struct text *json)
 {
 	const struct caller_settings *callers = &request->settings->access.callers;

@@ -179,7 +179,12 @@ static bool ask_for_page(struct mcp_fetch *fetch)
 	return fetch->exchange != NULL;
 }
 
-/* 0, -E2BIG, -ENOMEM, or -EAGAIN if the globs have used up their steps before the page's end. */
+/*
+ * 0, -E2BIG, -ENOMEM, or -EAGAIN if the globs have used up their steps before the page's end. A pass over globs gets
+ * about 20 ms. For a server's `tools`, the fetch then pauses and goes on, and after 30 s it leaves out the tools that
+ * remain. For a key's `endpoints`, a page ends early with a cursor, and a server's instructions may be missing. Exact
+ * names and prefixes such as git_* do not count.
+ */
 static int take_entries(struct mcp_fetch *fetch, const struct json_parser *json)
 {
 	const struct mcp_server_settings *settings = fetch->server->settings;

@@ -43,7 +43,7 @@ bool challenge_has_metadata(const struct request *request)
 	return !origin.full && url_split(text_slice(&origin), &url) && !url.path.size;
 }
 
-/* MCP clients ask for these scopes. The metadata has them too, so a list that is too long for a header is left out. */
+/* MCP clients ask for these scopes. The metadata has them too, so a list of more than 256 bytes is left out. */
 static void print_scopes(const struct strings *scopes, struct text *headers)
 {
 	LOCAL_TEXT(words, SCOPES_BYTES_MAX);

@@ -10,6 +10,9 @@
 #define POLL_NS (20 * NS_PER_MS)
 #define AWAITED_NS NS_PER_S /* for so long, a wait that has asked in vain counts as going on */
 
+/*
+ * While a call waits, an upload that has sent less than 64 KiB in 10 s loses its extra time, unless its team is modest.
+ */
 enum {
 	CALL_BYTES = 48 * 1024,          /* of a call without its body */
 	CHUNKED_BODY_BYTES = 256 * 1024, /* stands for a body of unknown length */

@@ -1,4 +1,4 @@
-"""Holds the table "What is shared" to the sources. Each limit is in a row, or is listed as one that teams do not share."""
+"""Holds shared.txt to the sources. Each limit is in one of its entries, or is listed as one that teams do not share."""
 
 import re
 from collections.abc import Iterator
@@ -7,8 +7,8 @@ from pathlib import Path
 import tree
 from counts import without_comments
 
-PAGE = "docs/SECURITY.md"
-HEADING = "## What is shared"
+SHARED = "tools/build/tidy/shared.txt"
+BORDER = "Border: "
 UNSHARED = "tools/build/tidy/unshared.txt"
 GATEWAY = re.compile(r"(?!.*/tests/|core/sim/)(core|proto|tls|route|store)/.*\.(c|h|cc)$")
 DEFINITION = re.compile(r"(?:\b([A-Z][A-Z0-9_]*) = |^#define ([A-Z][A-Z0-9_]*) )([^,;}\n]*)", re.MULTILINE)
@@ -30,9 +30,12 @@ def is_limit(name: str, value: str) -> bool:
     return bool(LIMIT.search(name)) and not MEASURE.search(name) and not (value.isdigit() and int(value) < LEAST_ENTRIES)
 
 
-def rows(root: Path) -> list[list[str]]:
-    section = (root / PAGE).read_text(encoding="utf-8").partition(f"\n{HEADING}\n")[2].partition("\n## ")[0]
-    return [[cell.strip() for cell in line.strip("|").split("|")] for line in section.splitlines() if line.startswith("|")][2:]
+def entries(root: Path) -> Iterator[tuple[str, list[tuple[str, str]]]]:
+    """Yields each resource or border with its fields. A field is indented by two spaces, and goes on in lines with four."""
+    text = re.sub(r"(?m)^#.*", "", (root / SHARED).read_text(encoding="utf-8")).replace("\n    ", " ")
+    for entry in re.split(r"\n+(?=\S)", text.strip()):
+        name, *lines = entry.split("\n")
+        yield name, [(field, value.strip()) for field, _, value in (line.strip().partition(":") for line in lines)]
 
 
 def quoted(cell: str) -> list[str]:
@@ -46,14 +49,16 @@ def unshared(root: Path) -> list[str]:
 
 def problems(root: Path) -> Iterator[str]:
     listed = [(UNSHARED, mention) for mention in unshared(root)]
-    for resource, *cells in rows(root):
-        if len(cells) != 3 or not all(cells):
-            yield f'{PAGE}: the row "{resource}" needs a share, a test and its limits'
+    for resource, pairs in entries(root):
+        needed = ["tests"] if resource.startswith(BORDER) else ["share", "tests", "limits"]
+        if [field for field, _ in pairs] != needed or not all(value for _, value in pairs):
+            yield f'{SHARED}: the entry "{resource}" needs these fields: {", ".join(needed)}'
             continue
-        for test in quoted(cells[1]):
+        fields = dict(pairs)
+        for test in quoted(fields["tests"]):
             if not (root / (f"{test}.c" if test.endswith("_test") else f"tools/tests/e2e/{test}.test.mjs")).exists():
-                yield f'{PAGE}: the test {test} of "{resource}" does not exist'
-        listed += [(PAGE, mention) for mention in quoted(cells[2]) if re.fullmatch(r"(.+:)?[A-Z0-9_]+", mention)]
+                yield f'{SHARED}: the test {test} of "{resource}" does not exist'
+        listed += [(SHARED, mention) for mention in quoted(fields.get("limits", "")) if re.fullmatch(r"(.+:)?[A-Z0-9_]+", mention)]
 
     defined = {(file, name): value for file, name, value in constants(root)}
     covered = set()
@@ -67,4 +72,4 @@ def problems(root: Path) -> Iterator[str]:
             yield f"{where}: {' and '.join(file for file, _ in meant)} define {wanted}; write FILE:{wanted}"
     for (file, name), value in defined.items():
         if is_limit(name, value) and (file, name) not in covered:
-            yield f"{file}: if teams share what {name} bounds, name it in a row of {PAGE}, with its share and its test; else in {UNSHARED}"
+            yield f"{file}: if teams share what {name} bounds, name it in an entry of {SHARED}, with its share and its test; else in {UNSHARED}"

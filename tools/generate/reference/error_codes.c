@@ -61,7 +61,9 @@ static const struct error_code of_requests[] = {
 	{"issuer_not_found", BY_OPERATOR, "No issuer is configured for this path.", "404",
 		"Give the MCP client a virtual key, because this path accepts no [issuer's](sign-in.md#mcp) "
 		"tokens."},
-	{"unknown_path", BY_OPERATOR, "This listener serves no such path.", "404", "Check the path and the listener."},
+	{"unknown_path", BY_OPERATOR, "This listener serves no such path.", "404",
+		"Check the [path](routes.md#routes-that-are-not-served) and the listener. The base URL for "
+		"Anthropic's and Google's SDKs has no `/v1`."},
 	{"endpoint_not_found", BY_OPERATOR, "No endpoint has this name.", AS_BEFORE},
 	{"model_not_found", BY_PROVIDER,
 		"Neither the configuration nor a provider's list has this model, or its provider has retired it.",
@@ -85,11 +87,12 @@ static const struct error_code of_requests[] = {
 	{"idempotency_in_progress", BY_PROTECTION, "The first request with this idempotency key has not ended.",
 		AS_BEFORE},
 	{"body_too_large", BY_PROTECTION, "The body is larger than the gateway holds for one request.", "413, 400",
-		"Send less, or raise `http.max_body_bytes` or `http.max_json_values`. 400 means that a form's "
-		"fields exceed 64 KiB."},
+		"Send less, or raise the [memory limit](operations.md#request-bodies), `http.max_body_bytes` or "
+		"`http.max_json_values`. 400 means that a form's fields exceed 64 KiB."},
 	{"too_many_values", BY_PROTECTION, "The body has more JSON values than the gateway parses.", AS_BEFORE},
 	{"unsupported_media_type", BY_PROVIDER, "The API takes no body of this type or coding.", "415",
-		"Correct `Content-Type` or `Content-Encoding`."},
+		"Correct `Content-Type`, or compress only with gzip or zstd. With curl, use `--json` in place of "
+		"`-d`."},
 	{"guardrail_blocked", BY_OPERATOR, "A guardrail has refused the content.", "422",
 		"Leave out what [`kind`](guardrails.md#errors-and-receipts) names."},
 	{"schema_violation", BY_OPERATOR,
@@ -97,7 +100,8 @@ static const struct error_code of_requests[] = {
 		"See [an endpoint's schemas](../endpoints.md#schemas) and [strict "
 		"schemas](providers.md#strict-schemas). With `kind: output`, the response was billed."},
 	{"upgrade_required", BY_PROVIDER, "The API serves this path only as a WebSocket.", "426",
-		"Open a [WebSocket](../websockets.md)."},
+		"Open a [WebSocket](../websockets.md). A proxy in front of the gateway must pass `Upgrade` and "
+		"`Connection` on."},
 	{"unsupported_event", BY_PROVIDER, "The Responses WebSocket has no event of this type.", "400",
 		"On a [Responses WebSocket](../websockets.md#responses), send `response.create` events, with at "
 		"most 32 different, valid values of `stream_id`."},
@@ -112,11 +116,12 @@ static const struct error_code of_requests[] = {
 
 static const struct error_code of_access[] = {
 	{"price_unknown", BY_OPERATOR, "A budget applies, and the call has no price by which to keep it.", "400",
-		"Give the model a price."},
+		"Give the model a `price`, also for the request's tier, speed or region, or [update the "
+		"prices](../providers.md#updating-prices)."},
 	{"unbounded_input", BY_OPERATOR, "A budget applies, and the call's cost has no bound.", "400",
-		"A budget cannot tell what the request may cost, as with a web search or content that the "
-		"request only refers to. Leave out the tool, send the content inline, or set "
-		"[`unbounded_reserve_usd`](../budgets.md#web-search)."},
+		"A budget cannot tell what the request may cost, as with a web search or content that the request "
+		"only refers to. Leave out the tool, send the content inline, or set "
+		"[`unbounded_reserve_usd`](../budgets.md#web-search). For a file, set the model's `context_window`."},
 	{"invalid_run", BY_PROTECTION, "The run's name is repeated, or cannot stand in a receipt.", "400",
 		"Name the [run](../budgets.md#runs) or [end user](../budgets.md#end-users) once, in its header."},
 	{"run_required", BY_OPERATOR, "The key's settings require each call to name its run.", AS_BEFORE},
@@ -125,7 +130,8 @@ static const struct error_code of_access[] = {
 	{"too_many_users", BY_PROTECTION, "The workspace has used up its places for end users.", "403",
 		"Raise the workspace's [`users.max`](operations.md#shares), or the memory limit."},
 	{"invalid_api_key", BY_OPERATOR, "The operator has issued no such key.", "401",
-		"Send a valid, enabled key or [token](sign-in.md#tokens)."},
+		"Send a valid, enabled virtual key or [token](sign-in.md#tokens), and not the master key or a "
+		"provider's key."},
 	{"expired_api_key", BY_OPERATOR, "The key has passed the expiry that was set for it.", AS_BEFORE},
 	{"revoked_api_key", BY_OPERATOR, "The key has been revoked.", AS_BEFORE},
 	{"disabled_api_key", BY_OPERATOR, "The key has been disabled.", AS_BEFORE},
@@ -142,8 +148,9 @@ static const struct error_code of_access[] = {
 		"The issuer refused the dashboard's sign-in, so sign in again. If the issuer said "
 		"`invalid_client`, correct the issuer's `client_secret`."},
 	{"budget_exceeded", BY_OPERATOR, "A budget does not pay for the call.", "402, 422",
-		"Lower `max_tokens`, raise the budget in `kind`, or wait. The status is 422 if the budget is an "
-		"endpoint's."},
+		"Lower `max_tokens`, raise the budget in `kind`, or wait. If money is left, it [does not pay for "
+		"this request](../budgets.md#when-a-budget-runs-low), or others have reserved it: retry if there is "
+		"a `Retry-After`. The status is 422 if the budget is an endpoint's."},
 	{"insufficient_balance", BY_OPERATOR, "The workspace's balance does not pay for the call.", "402",
 		"Make a deposit."},
 	{"run_exceeded", BY_OPERATOR, "The run has reached a configured limit.", "402",
@@ -151,7 +158,8 @@ static const struct error_code of_access[] = {
 	{"provider_credential_missing", BY_OPERATOR, "The provider is configured to take the caller's own credential.",
 		"401", "Send [your own credential](providers.md#a-clients-own-credential)."},
 	{"scope_missing", BY_OPERATOR, "The key's scopes do not include this API.", "403",
-		"Extend `scopes`, `models`, `endpoints` or `allow_ips`."},
+		"Extend `scopes`, `models`, `endpoints` or `allow_ips`. The team's `models` apply too, and `GET "
+		"/v1/models` lists what the key may use."},
 	{"model_not_allowed", BY_OPERATOR, "A list of models or providers excludes this model.", AS_BEFORE},
 	{"endpoint_not_allowed", BY_OPERATOR, "The key's endpoints do not include this one.", AS_BEFORE},
 	{"ip_not_allowed", BY_OPERATOR, "A list of addresses excludes the client's.", AS_BEFORE},
@@ -208,8 +216,9 @@ static const struct error_code of_providers[] = {
 	{"upstream_rate_limited", BY_PROVIDER, "The provider has asked the caller to wait.", "429",
 		"Wait for `Retry-After`, or add a credential."},
 	{"upstream_error", BY_PROVIDER, "Every attempt at a provider has failed.", "502, 4xx",
-		"Read the receipt; every attempt failed. A 4xx is [the provider's](routing.md#provider-errors), "
-		"and has its message. It has the provider's code instead if there is one."},
+		"Every attempt failed. Read `error.upstream` and the receipt's `fallback.attempts`, and check "
+		"`base_url`. A 4xx is [the provider's](routing.md#provider-errors), and has its message. It has the "
+		"provider's code instead if there is one."},
 	{"upstream_unreachable", BY_PROVIDER, "The upstream of an HTTP route could not be reached.", "502",
 		"Retry; an HTTP route's upstream did not get the request."},
 	{"interrupted", BY_PROTECTION, "The gateway has crashed during the call.", "receipt",
@@ -219,8 +228,10 @@ static const struct error_code of_providers[] = {
 		"Only receipts have this code. An HTTP route's upstream answered with 400 or above, and the "
 		"client got that response."},
 	{"upstream_auth_error", BY_PROVIDER, "The provider has rejected the credential.", "502, 401, 402, 403",
-		"Replace the credential, or restore its quota. A status below 500 means that the provider "
-		"refused the client's own credential."},
+		"Replace the credential, add credit, or grant [the "
+		"permission](../providers.md#permissions-at-the-clouds). `tollgate explain ID` has the provider's "
+		"reason. For `no valid token`, read [`token.error`](identity.md#finding-a-fault). A status below "
+		"500 means that the provider refused the client's own credential."},
 	{"upstream_overloaded", BY_PROVIDER, "The provider says that it is overloaded.", "503",
 		"Wait, check `/admin/deployments`, or add a fallback."},
 	{"no_deployment", BY_PROVIDER, "No deployment is left, since each has stopped answering or is disabled.",
@@ -237,14 +248,16 @@ static const struct error_code of_providers[] = {
 	{"embedding_failed", BY_PROVIDER, "The model that makes the cache's embeddings has given none in time.",
 		AS_BEFORE},
 	{"node_unanswered", BY_PROTECTION, "A node that may have a part of the answer cannot be reached.", "503",
-		"Retry, or start the missing [node](cluster.md#queries), [owner node](cluster.md#owner-nodes) "
-		"or [region](cluster.md#residency)."},
+		"Retry, or start the missing [node](cluster.md#queries), [owner node](cluster.md#owner-nodes) or "
+		"[region](cluster.md#residency), which `tollgate cluster` shows as down. A node that does not "
+		"return is forgotten after a day."},
 	{"home_unreachable", BY_PROTECTION, "The node that owns this record cannot be reached.", AS_BEFORE},
 	{"region_unavailable", BY_OPERATOR, "No node of the workspace's region can be reached.", AS_BEFORE},
 	{"cluster_stale", BY_PROTECTION, "The node is too far behind its cluster to know whether the key is valid.",
 		"503",
-		"Try another node; this one is [cut off or behind](cluster.md#replication), or [cannot reach "
-		"the money](cluster.md#budgets)."},
+		"Try another node; this one is [cut off or behind](cluster.md#replication), or [cannot reach the "
+		"money](cluster.md#budgets). Check that it reaches the others' cluster port. If a node will not "
+		"return, [forfeit its leases](cluster.md#move-a-workspace)."},
 	{"budget_unreachable", BY_OPERATOR, "A budget applies, and this node cannot reach its money.", AS_BEFORE},
 	{"out_of_memory", BY_PROTECTION, "The gateway has run out of memory for this request.", "503",
 		"Retry, or add memory, file descriptors or local ports."},
@@ -258,7 +271,7 @@ static const struct error_code of_providers[] = {
 		"Check the log, and the disk of `data_dir`."},
 	{"store_failed", BY_PROTECTION, "The store could not read or write what the request needs.", AS_BEFORE},
 	{"upstream_timeout", BY_PROVIDER, "The provider has not answered within the timeouts.", "504",
-		"Retry, or raise the provider's `timeouts`."},
+		"Retry, or raise the one of the provider's `timeouts` that the receipt's `error.kind` names."},
 	{"server_error", BY_PROVIDER, "The provider's stream has failed after its start.", "event",
 		"This code is in the last event of a failed Responses stream. Read that event's message."},
 };

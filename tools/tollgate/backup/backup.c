@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 enum { CHECKPOINT_TIMEOUT_S = 600 };
+/* A copy that has failed stays under this name until the next backup. */
 static const char draft_name[] = "unfinished-backup";
 
 struct backup {

@@ -29,6 +29,7 @@ void data_dir_review(const char *path, exposure_tell *tell, void *context)
 	tell(context, line);
 }
 
+/* A folder with the sticky bit, or whose mode may not be changed, only gets a warning. */
 void data_dir_close(const char *path, exposure_tell *tell, void *context)
 {
 	mode_t mode = open_mode(path);

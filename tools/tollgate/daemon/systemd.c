@@ -75,6 +75,7 @@ void systemd_notify(const struct systemd *systemd, const char *format, ...)
 		systemd->address_bytes);
 }
 
+/* A reload, a backup's checkpoint and the handover of the store extend the watchdog's timeout by ten minutes. */
 void systemd_set_busy(const struct systemd *systemd, bool busy)
 {
 	if (systemd->watchdog_ns)

@@ -143,6 +143,7 @@ static bool may_be_secret(struct slice value)
 	       (!slice_starts_with(value, SLICE("${")) || memchr(value.data, ':', value.size));
 }
 
+/* Hides a word with 16 letters or digits in a row, and one of 8 bytes or more after a label such as `api_key:`. */
 static void search_comment(struct survey *survey, struct slice rest)
 {
 	struct slice previous = SLICE("");

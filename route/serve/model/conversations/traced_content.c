@@ -174,6 +174,10 @@ static struct slice print_messages(struct model_call *call, enum span_messages w
 	return json;
 }
 
+/*
+ * Of a stream, only the text and the tool calls are exported, without the calls' ids. Once the client has left, content
+ * of 256 KiB or more is left out, and so is that of a call which still waits for the provider's usage.
+ */
 static enum call_step print_both(struct call *base)
 {
 	struct model_call *call = model_call_of(base);

@@ -151,7 +151,10 @@ class Shares(InTree):
         self.write("tools/tests/e2e/a/jobs.test.mjs", "")
         self.write("route/jobs.c", "enum { JOBS_MAX = 1000 };")
         self.write("route/new.c", code)
-        self.write(shares.PAGE, f"# Security\n\n{shares.HEADING}\n\n| A | B | C | D |\n|---|---|---|---|\n{row}\n\n## Next\n\n| `NEW_MAX` |\n")
+        name, *values = [cell.strip() for cell in row.strip("|").split("|")]
+        fields = ["tests"] if name.startswith(shares.BORDER) else ["share", "tests", "limits"]
+        entry = "".join(f"  {field}: {value}\n" for field, value in zip(fields, values, strict=False))
+        self.write(shares.SHARED, f"# Shared, but for `NEW_MAX`\n\n{name}\n{entry}\nBorder: last\n  tests: `a/jobs`\n")
         self.write(shares.UNSHARED, f"# Of one request\n\n{unshared}\n")
         found = list(shares.problems(self.root))
         self.assertEqual(len(found), 1 if problem else 0, (code, found))
@@ -177,7 +180,15 @@ class Shares(InTree):
         self.expect("", "the test core/tests/a_test", row="| Jobs | Half | `core/tests/a_test` | `JOBS_MAX` |")
         self.write("core/tests/a_test.c", "")
         self.expect("", None, row="| Jobs | Half | `core/tests/a_test` | `JOBS_MAX` |")
-        self.expect("", "needs a share", row="| Jobs | | `a/jobs` | `JOBS_MAX` |", unshared="route/jobs.c JOBS_MAX")
+        self.expect("", "the test a/gone", row="| Jobs | Half | `a/jobs`,\n    `a/gone` | `JOBS_MAX` |")
+        self.expect("", "the test a/gone", row="| Border: keys | `a/gone` |", unshared="route/jobs.c JOBS_MAX")
+
+    def test_an_entry_has_all_its_fields(self) -> None:
+        for row in ["| Jobs | | `a/jobs` | `JOBS_MAX` |", "| Jobs | Half | | `JOBS_MAX` |", "| Jobs | Half | `a/jobs` |"]:
+            self.expect("", "needs these fields: share, tests, limits", row=row, unshared="route/jobs.c JOBS_MAX")
+
+    def test_only_the_field_of_limits_covers_one(self) -> None:
+        self.expect("enum { NEW_MAX = 64 };", "route/new.c: if teams share", row="| Jobs | `NEW_MAX` | None | `JOBS_MAX` |")
 
 
 class Generated(InTree):

@@ -1,5 +1,6 @@
-// Goes down the list of what is shared in docs/SECURITY.md. The weakest role takes all that it can of one resource, and then the other
-// teams and the owner must still be served. The cases judge by counts, bytes and threads' processor time.
+// Goes down the list of what is shared in tools/build/tidy/shared.txt.
+// The weakest role takes all that it can of one resource, and then the other teams and the owner must still be served.
+// The cases judge by counts, bytes and threads' processor time.
 //
 // SHARES=1 prints the figures.
 import assert from "node:assert/strict";
@@ -493,19 +494,9 @@ const CASES = {
 
 const tests = {
   "each row of the list that names this test has cases"() {
-    const page = fs.readFileSync(new URL("../../../../docs/SECURITY.md", import.meta.url), "utf8");
-    const rows = page.split("\n").filter((line) => line.startsWith("|") && line.includes("`neighbours/shares`"));
-    assert.deepEqual(
-      rows
-        .map((row) =>
-          row
-            .split("|")[1]
-            .replace(/\[|\]\(.*/g, "")
-            .trim(),
-        )
-        .sort(),
-      Object.keys(CASES).sort(),
-    );
+    const list = fs.readFileSync(new URL("../../../build/tidy/shared.txt", import.meta.url), "utf8");
+    const entries = list.split("\n\n").filter((entry) => entry.includes("`neighbours/shares`"));
+    assert.deepEqual(entries.map((entry) => entry.split("\n")[0]).sort(), Object.keys(CASES).sort());
   },
 
   ...Object.fromEntries(
