@@ -199,12 +199,13 @@ class Generated(InTree):
         frame = "before\n<!-- generated: {} -->\n{}\n<!-- end generated -->\nafter\n"
         pages = [
             self.write("docs/reference/configuration.md", "old\n"),
+            self.write("docs/reference/api.md", frame.format("errors", "old")),
             self.write("docs/reference/receipts.md", frame.format("receipt", "old")),
             self.write("docs/reference/routes.md", frame.format("routes", "old")),
         ]
-        self.assertEqual(len(self.problems()), 3)
+        self.assertEqual(len(self.problems()), 4)
         self.assertEqual(self.problems(rewrite=True), [])
-        fresh = ["configuration\n", frame.format("receipt", "receipt"), frame.format("routes", "routes")]
+        fresh = ["configuration\n", *(frame.format(topic, topic) for topic in ["errors", "receipt", "routes"])]
         self.assertEqual([page.read_text() for page in pages], fresh)
         self.assertEqual(self.problems(), [])
 
