@@ -21,7 +21,9 @@ function watchStarts(adapt) {
 }
 
 function startHelper(...args) {
-  const child = spawn("python3", [`${import.meta.dirname}/meter.py`, ...args], { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn("python3", ["-B", `${import.meta.dirname}/../meter.py`, ...args], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   const lines = readline.createInterface(child.stdout)[Symbol.asyncIterator]();
   return { child, line: async () => (await lines.next()).value ?? assert.fail(`meter.py ${args[0]} has ended`) };
 }

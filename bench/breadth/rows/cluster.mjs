@@ -41,8 +41,8 @@ const merged = (name, target) => ({
 });
 
 export const rows = [
-  merged("cluster-runs-page", "/runs?limit=1000"),
-  merged("cluster-runs-export", "/spend?by=run&format=csv"),
+  merged("cluster-list-of-runs", "/runs?limit=1000"),
+  merged("cluster-export-of-runs", "/spend?by=run&format=csv"),
   merged("cluster-receipts-export", "/receipts?format=csv"),
   merged("cluster-sum", "/spend/breakdown?by=key&then=model"),
   {

@@ -1,4 +1,4 @@
-"""Reads what Node.js cannot.
+"""Reads for breadth/ what Node.js cannot.
 
 meter.py clock         for each line of process ids, prints a line with the processor time of each in ns, once all are idle
 meter.py hold TASK     prints a line when it traces /proc/PID/task/ID, and at SIGTERM the longest turn in ns
@@ -9,10 +9,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
-from programs import processor_ns  # noqa: E402
-from turns import turns_ns  # noqa: E402
+from programs import processor_ns
+from turns import turns_ns
 
 PAUSE_S, IDLE_SAMPLES = 0.003, 3
 
