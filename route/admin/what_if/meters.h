@@ -16,7 +16,7 @@ struct meters {
 	const struct store *store;
 	uint32_t first_day, today; /* spend before first_day comes from the store's totals */
 	struct row_table drifts;   /* by their meter's address */
-	int err; /* the first error; later results are meaningless */
+	int err;                   /* the first error; later results are meaningless */
 };
 
 /* At most one of `rate`, `budget` and `allowance` is set. A balance has none. */

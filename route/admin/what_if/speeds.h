@@ -11,7 +11,7 @@ struct speeds_sums {
 	double counts[BALANCE_KINDS], first_ns[BALANCE_KINDS];
 };
 
-struct speeds {           /* zeroed: empty */
+struct speeds {                /* zeroed: empty */
 	struct row_table rows; /* by provider, with and without a model */
 	struct speeds_sums all;
 };

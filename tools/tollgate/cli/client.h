@@ -38,8 +38,8 @@ int client_run(const struct arguments *arguments);
 
 /* Notes a failure, and prints it unless the client is quiet. Returns false. */
 bool client_fail(struct client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void client_print_error(const struct client *client);    /* the last failure */
-void client_warn_of_nodes(struct client *client); /* that the last response lacks, if the client was quiet then */
+void client_print_error(const struct client *client); /* the last failure */
+void client_warn_of_nodes(struct client *client);     /* that the last response lacks, if the client was quiet then */
 void client_print_warnings(const struct client *client); /* those of the last response */
 
 /* GETs and parses. Returns true on 200, and otherwise prints the error. The view lives until the next call. */

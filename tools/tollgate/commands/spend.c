@@ -17,8 +17,8 @@ struct spend {
 	struct table table;
 	const char *by, *since, *until, *node, *team, *key, *user, *credential, *requested_model;
 	char key_id[KEY_NAMES_ID_BYTES], user_id[PERSON_NAMES_ID_BYTES];
-	bool savings;  /* the table has the savings in place of the spend */
-	bool cuts_day; /* the range begins or ends within a day, and receipts can tell its spend */
+	bool savings;        /* the table has the savings in place of the spend */
+	bool cuts_day;       /* the range begins or ends within a day, and receipts can tell its spend */
 	bool needs_receipts; /* the running totals lack the group or a filter, so any range is read like such a one */
 };
 
