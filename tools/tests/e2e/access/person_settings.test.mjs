@@ -54,7 +54,7 @@ const settings = {
   async "what is wrong is refused, and changes nothing"(world) {
     const bodies = [
       [{ budget: { daily_usd: 1, time_zone: "Europe/Berlin" } }, "invalid_value"],
-      [{ budget: { models: [{ match: "m", daily_usd: 1 }] } }, "invalid_value"],
+      [{ budget: { models: [{ match: "m", daily_usd: -1 }] } }, "invalid_value"],
       [{ budget: { daily_usd: -1 } }, "invalid_value"],
       [{ until: "2001-01-01T00:00:00Z" }, "invalid_value"],
       [{ until: "soon" }, "invalid_value"],
@@ -216,7 +216,7 @@ const teams = {
       answers.push(outcome(await use(world, secretOf("red"), user, model)));
     await world.reload();
     assert.deepEqual(answers, ["403 model_not_allowed", "200", "429 rate_limit_exceeded", "200"]);
-    for (const budget of [{ time_zone: "Europe/Berlin" }, { models: [{ match: "m", daily_usd: 1 }] }])
+    for (const budget of [{ time_zone: "Europe/Berlin" }, { models: [{ match: "m", daily_usd: -1 }] }])
       assert.equal(
         outcome(await admin(world, "POST", "/admin/teams", { id: "zoned", users: { budget } })),
         "400 invalid_value",
