@@ -114,6 +114,39 @@ static void print_person_row(const struct person_settings *person, struct text *
 			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }
 
+/* A form sends `routing` even if all its fields are empty. */
+static bool has_preferences(const struct routing_preferences *routing)
+{
+	return routing->given &&
+	       (routing->default_priority >= 0 || routing->fallback_enabled >= 0 ||
+		       routing->quality_threshold_milli >= 0 || routing->max_latency_ms >= 0 ||
+		       routing->max_wait_ms >= 0 || routing->default_model || routing->allowed_providers.count ||
+		       routing->blocked_providers.count || routing->allowed_models.count ||
+		       routing->blocked_models.count || routing->fallback_chain.count);
+}
+
+/*
+ * Release 0.6.0 would send a team's data unmasked, or to a blocked provider, so these two settings are critical. The
+ * list never changes, and the row has each only while it sets something, so any merge of two nodes' changes is safe.
+ */
+static void print_team_row(const struct tenant *tenant, struct text *json)
+{
+	const struct team_settings *team = &tenant->item.team;
+	const bool has_guardrails = guardrails_are_given(&team->guardrails);
+	const bool has_routing = has_preferences(&team->routing);
+
+	for (const struct schema_field *field = team_schema.fields; field < team_schema.fields + team_schema.count;
+		field++) {
+		bool is_unset = (field->offset == offsetof(struct team_settings, guardrails) && !has_guardrails) ||
+				(field->offset == offsetof(struct team_settings, routing) && !has_routing);
+
+		if (!is_unset || tenant->meta.unknown.path[0]) /* it may hold a setting of a newer release */
+			schema_print_members(&(struct schema){field, 1}, team, json);
+	}
+	if (has_guardrails || has_routing)
+		text_literal(json, ",\"" UNKNOWN_CRITICAL "\":[\"guardrails\",\"routing\"]");
+}
+
 /*
  * Release 0.6.0 cannot read a row in which a person's budget has `models`, and would miss all later changes of it. It
  * keeps a member that it does not know, so rows call that list `bounds`. They have it even if it is empty, or the
@@ -167,6 +200,8 @@ void row_exact_print(const struct tenant *tenant, struct text *json)
 		print_bound_row(&tenant->item.token, json);
 	else if (tenant->kind == TENANT_PERSON && !tenant->meta.unknown.any)
 		print_person_row(&tenant->item.person, json);
+	else if (tenant->kind == TENANT_TEAM)
+		print_team_row(tenant, json);
 	else
 		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	if (has_persons_budget(tenant->kind))

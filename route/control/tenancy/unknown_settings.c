@@ -10,8 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CRITICAL "critical"
-
 /* ---- reading ---- */
 
 static bool is_listed(const struct config_node *list, struct slice name)
@@ -32,7 +30,8 @@ static void note(struct unknown_settings *unknown, const struct config_entry *en
 	bool is_critical = is_listed(critical, entry->key->text) && !config_is_null(entry->value);
 
 	unknown->any = true;
-	if (slice_equal(entry->key->text, SLICE(CRITICAL)) || unknown->critical || (unknown->path[0] && !is_critical))
+	if (slice_equal(entry->key->text, SLICE(UNKNOWN_CRITICAL)) || unknown->critical ||
+		(unknown->path[0] && !is_critical))
 		return;
 	unknown->critical = is_critical;
 	snprintf(unknown->path, sizeof(unknown->path), "%s", json_config_path(document, entry->key->line));
@@ -46,7 +45,7 @@ void unknown_settings_take(struct unknown_settings *unknown, const struct schema
 
 	if (map->kind != CONFIG_MAP)
 		return;
-	critical = config_member(map, CRITICAL);
+	critical = config_member(map, UNKNOWN_CRITICAL);
 	for (struct config_entry *entry = map->first; entry; entry = entry->next) {
 		const struct schema_field *field = schema_find(schema, entry->key->text);
 
@@ -105,12 +104,15 @@ void unknown_settings_print_map(
 	text_char(out, '{');
 	for (json_ref at = json_first(json, map); at != JSON_NONE; at = json_next(json, at)) {
 		const struct schema_field *field = schema_find(schema, json_key(json, at));
+		const json_ref kept = member_of(json, old, json_key(json, at));
 
 		if (field && json_type(json, at) == JSON_NULL)
 			continue;
 		json_put_key(out, json_key(json, at));
 		if (field)
-			unknown_settings_print_value(json, field, at, member_of(json, old, json_key(json, at)), out);
+			unknown_settings_print_value(json, field, at, kept, out);
+		else if (kept != JSON_NONE && slice_equal(json_key(json, at), SLICE(UNKNOWN_CRITICAL)))
+			text_add(out, json_raw(json, kept)); /* a newer release may have listed more */
 		else
 			text_add(out, json_raw(json, at));
 	}

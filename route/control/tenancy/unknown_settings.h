@@ -12,6 +12,8 @@
 #include "route/control/tenancy/json_config.h"
 #include "store/records.h"
 
+#define UNKNOWN_CRITICAL "critical"
+
 enum { UNKNOWN_PATH_BYTES = 64 };
 
 /* What a row has that this release lacks. Zeroed: nothing. */

@@ -256,19 +256,27 @@ static void stamp_now(const struct edit *edit, struct object_field *field)
 	field->stamp = MAX(field->stamp + 1, edit->change->now_ns / NS_PER_MS);
 }
 
+static bool is_new_critical_list(const struct edit *edit, char letter, struct slice name)
+{
+	return letter == 's' && slice_equal(name, SLICE(UNKNOWN_CRITICAL)) &&
+	       !object_field(edit->old, SLICE("s" UNKNOWN_CRITICAL)).value.size;
+}
+
 /*
  * Makes fields of a row's unknown members. No change here touches an unknown member, so only a row that has no object
- * yet brings any.
+ * yet brings any. But a change may add the list of critical settings, which no schema has.
  */
 static void adopt_unknown(struct edit *edit, char letter, const struct schema *schema, json_ref map)
 {
 	const struct json_parser *json = edit->copy.json;
 
-	if (edit->change->before.data || map == JSON_NONE)
+	if (map == JSON_NONE)
 		return;
 	for (json_ref at = json_first(json, map); at != JSON_NONE; at = json_next(json, at)) {
 		struct object_field *field;
 
+		if (edit->change->before.data && !is_new_critical_list(edit, letter, json_key(json, at)))
+			continue;
 		if (schema_find(schema, json_key(json, at)) || ++edit->unknown_count > UNKNOWN_FIELDS_MAX)
 			continue;
 		field = add_field(edit, letter, json_key(json, at));

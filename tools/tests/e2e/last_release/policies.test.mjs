@@ -1,7 +1,7 @@
 // Teams' policies and people's model budgets beside a node of the last release, and the tags that it has counted.
 import assert from "node:assert/strict";
 import { admin } from "../support/admin.mjs";
-import { CHAT, ask, must, openTogether } from "../support/bounds_world.mjs";
+import { CHAT, ask, must, openTogether, outcome } from "../support/bounds_world.mjs";
 import { MASTER_KEY, chat, until } from "../support/harness.mjs";
 import { MONTH, lastRelease } from "./programs.mjs";
 
@@ -25,7 +25,7 @@ const amountsOf = ({ models }) => models.map((each) => each.monthly_usd);
 const tests = {
   async "the last release applies later changes of such objects, and keeps the new settings"({ nodes, build }) {
     const [current, old] = nodes;
-    const policy = { tags: { centre: "1" }, guardrails: { deny_patterns: ["secret"] }, routing: { max_wait_ms: 7 } };
+    const policy = { tags: { centre: "1" }, guardrails: {}, routing: {} };
     await send(current, "POST", "workspaces", {
       id: "w",
       users: { header: "x-user", budget: { models: modelsOf(1) } },
@@ -66,14 +66,39 @@ const tests = {
           [9, 3],
         ],
       );
-      assert.deepEqual(
-        [team.tags, team.guardrails.deny_patterns, team.routing.max_wait_ms],
-        [policy.tags, ["secret"], 7],
-      );
+      assert.deepEqual(team.tags, policy.tags);
     }
     await send(old, "PATCH", "teams/t", { users: { budget: { models: null } } });
     await old.cluster.converged();
     for (const node of nodes) assert.deepEqual((await send(node, "GET", "teams/t")).users.budget.models, []);
+  },
+
+  async "it refuses the keys of a team whose guardrails or routing it cannot enforce"({ nodes, build }) {
+    const [current, old] = nodes;
+    await restart(old, lastRelease(build));
+    const outcomeBecomes = (key, expected) =>
+      until(async () => outcome(await use(old, key)) === expected, `the old node answers ${expected}`);
+    const policies = { guardrails: { deny_patterns: ["secret"] }, routing: { blocked_models: ["other"] } };
+    for (const [id, value] of Object.entries(policies)) {
+      await send(current, "POST", "teams", { id: `born-${id}`, [id]: value });
+      await send(current, "POST", "teams", { id });
+      const born = await send(current, "POST", "keys", { name: `born-${id}`, team: `born-${id}` });
+      const key = await send(current, "POST", "keys", { name: id, team: id });
+      await outcomeBecomes(key, "200");
+      await outcomeBecomes(born, "401 disabled_api_key");
+      await send(current, "PATCH", `teams/${id}`, { [id]: value });
+      await outcomeBecomes(key, "401 disabled_api_key");
+      assert.equal(outcome(await use(current, key)), "200");
+      assert.equal(outcome(await admin(old, "PATCH", `/admin/teams/${id}`, {})), "409 needs_newer_release");
+      await restart(current, build);
+      await send(current, "PATCH", `teams/${id}`, { [id]: null });
+      await outcomeBecomes(key, "200");
+    }
+    await restart(old, build);
+    for (const [id, value] of Object.entries(policies)) {
+      const [[name, list]] = Object.entries(value);
+      assert.deepEqual((await send(old, "GET", `teams/born-${id}`))[id][name], list);
+    }
   },
 
   async "a month in which it has counted calls for two values of a tag adds up"({ nodes, build }) {
