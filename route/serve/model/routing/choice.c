@@ -184,6 +184,15 @@ static uint32_t find_place(struct model_call *call)
 	return rules_place(call->model_name, slice_of(&conversation, sizeof(conversation)));
 }
 
+/* Chance has picked the callers of a share, so it must not refuse those who may not use its model. */
+static bool may_use_share(const struct model_call *call, const struct rule_settings *rule)
+{
+	const struct model_settings *model =
+		model_index_find(call->request->snapshot->model_index, slice_of_string(rule->use_model));
+
+	return !model || call_may_use(call, model);
+}
+
 /*
  * A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. `monthly_spend_pct`
  * counts the cost of calls that have ended, and no reservations.
@@ -204,6 +213,12 @@ static void apply_rules(struct model_call *call)
 		.has_schema = shape & SHAPE_SCHEMA};
 	const struct rule_settings *rule = match(call, &inputs);
 
+	call->choice.is_share = rule && rule->has_percent && rule->use_model;
+	if (call->choice.is_share && !may_use_share(call, rule)) {
+		call->choice.is_share = false;
+		call->choice.rule = 0;
+		return;
+	}
 	if (rule && rule->use_priority >= 0)
 		call->choice.priority = (enum route_priority)rule->use_priority;
 	if (rule && rule->use_model)

@@ -208,20 +208,36 @@ static enum call_step add_recalled_chain(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
-/* Adds the configured fallbacks. Those that this key may not use are skipped, and the receipt says so. */
+/* A model that this key may not use is skipped, and the receipt says so. `model` may be NULL. */
+static void add_fallback(struct model_call *call, const struct plan_request *wanted, const struct model_settings *model)
+{
+	if (!model || (call->choice.automatic && !auto_takes_fallback(call, model)))
+		return;
+	for (unsigned i = 0; call->choice.is_share && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model == model) /* the two models may be each other's fallback */
+			return;
+	if (call_may_use(call, model))
+		plan_model(&call->plan, wanted, model);
+	else
+		plan_verdict(&call->plan, model, VERDICT_NOT_ALLOWED);
+}
+
 static void add_declared(struct model_call *call, const struct plan_request *wanted, const struct strings *names)
 {
-	for (unsigned i = 0; i < names->count; i++) {
-		const struct model_settings *model =
-			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i]));
+	for (unsigned i = 0; i < names->count; i++)
+		add_fallback(call, wanted,
+			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i])));
+}
 
-		if (!model || (call->choice.automatic && !auto_takes_fallback(call, model)))
-			continue;
-		if (call_may_use(call, model))
-			plan_model(&call->plan, wanted, model);
-		else
-			plan_verdict(&call->plan, model, VERDICT_NOT_ALLOWED);
-	}
+/* A share's callers keep what they had without it, for when its model has no money, no room or no allowed provider. */
+static void add_asked(struct model_call *call, const struct plan_request *wanted)
+{
+	const struct model_settings *asked = model_index_find(call->request->snapshot->model_index, call->model_name);
+
+	if (!asked || asked == call->choice.named)
+		return;
+	add_fallback(call, wanted, asked);
+	add_declared(call, wanted, &asked->fallback);
 }
 
 enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted)
@@ -239,6 +255,8 @@ enum call_step plan_fallbacks(struct model_call *call, const struct plan_request
 		return add_recalled_chain(call, wanted);
 	if (!defaults.fallback_enabled)
 		return CALL_NEXT;
+	if (call->choice.is_share)
+		add_asked(call, wanted);
 	if (!call->choice.automatic)
 		add_declared(call, wanted, &call->choice.named->fallback);
 	for (unsigned at = 0; call->choice.automatic && (model = auto_model_with_fallbacks(call, &at));)

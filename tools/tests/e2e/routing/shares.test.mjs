@@ -14,8 +14,8 @@ const TENTH = [rule("new", { percent: 10 })];
 
 const configOf = (node, { url }, rules) => `${headOf(node)}shards: 1
 log: { access: false }
-providers: [{ name: p, kind: openai_compatible, base_url: ${url}/v1, credentials: [{ api_key: sk-p }] }]
-models: [${["old", "new", "third"].map((id) => `{ id: ${id}, provider: p, upstream_model: ${id}, ${PRICE} }`)}]
+providers: [${["p", "q"].map((name) => `{ name: ${name}, kind: openai_compatible, base_url: ${url}/v1, credentials: [{ api_key: sk-p }] }`)}]
+models: [${["old", "new", "third"].map((id) => `{ id: ${id}, provider: ${id === "new" ? "q" : "p"}, upstream_model: ${id}, ${PRICE} }`)}]
 workspaces: [{ id: default, users: { header: X-User } }]
 teams: [{ id: web }, { id: mobile }]
 keys: [{ name: web, secret: ${KEY}, team: web }, { name: mobile, secret: ${OTHER_KEY}, team: mobile }]
@@ -130,6 +130,30 @@ const rules = {
     const { differences, assumed } = await replay(world, TENTH, { since });
     const moved = world.first.slice(0, 100).filter((model) => model === "new");
     assert.deepEqual([differences.length, assumed], [moved.length, 0]);
+  },
+
+  async "whoever may not use the new model, or has no money for it, gets the one that they asked for"(world) {
+    await world.setRules([rule("new", { percent: 100 })]);
+    const [node] = world.nodes;
+    const cases = [
+      ["new", {}],
+      ["old", { models: ["old"] }],
+      ["old", { routing: { blocked_models: ["new"], fallback_enabled: false } }],
+      ["old", { routing: { allowed_providers: ["p"] } }],
+      ["old", { users: { budget: { models: [{ match: "new", monthly_usd: 0 }] } } }],
+    ];
+    const served = [];
+    for (const [i, [, settings]] of cases.entries()) {
+      await node.admin("POST", "/admin/teams", { id: `team-${i}`, ...settings });
+      const { secret } = (await node.admin("POST", "/admin/keys", { name: `key-${i}`, team: `team-${i}` })).json;
+      const options = { key: secret, headers: { "x-user": "ann" } };
+      const { status, text } = await fetchWhole(node, "/v1/chat/completions", chat("old", { max_tokens: 9 }), options);
+      served.push(status === 200 ? world.provider.calls.at(-1).body.model : text);
+    }
+    assert.deepEqual(
+      served,
+      cases.map(([model]) => model),
+    );
   },
 
   async "shares beyond 100 are refused"({ build, nodes: [node], provider }) {
