@@ -6,6 +6,7 @@
  */
 #include "tools/tollgate/reconcile/bill.h"
 
+#include "core/civil.h"
 #include "core/text.h"
 #include "tools/tollgate/reconcile/cells.h"
 
@@ -44,13 +45,14 @@ struct bill {
 	struct convention order, mark;
 	int64_t first_days[DATE_ORDERS], last_days[DATE_ORDERS];
 	unsigned day_rows, zoned_midnights, first_line, first_count; /* of cells in that line */
+	unsigned rows_of_firsts, long_rows;                          /* of a month's first day; of several days */
 	struct run all, since_total;
 	unsigned top_total_line; /* of a total above the rows; 0: none */
 	int64_t top_total_nusd;
 };
 
-static const char *const total_words[] = {
-	"total", "totals", "subtotal", "grandtotal", "sum", "summe", "gesamt", "gesamtergebnis", NULL};
+static const char *const total_words[] = {"total", "totals", "subtotal", "grandtotal", "sum", "summe", "gesamt",
+	"gesamtsumme", "ergebnis", "gesamtergebnis", "somme", NULL};
 
 #define REFUSE(bill, ...) bill_refuse((bill)->arguments, (bill)->row.start.line, __VA_ARGS__)
 
@@ -81,7 +83,12 @@ static bool has_no_figures(const struct bill *bill)
 	       !(bill->row.count == 1 && memchr(first.data, '\t', first.size));
 }
 
-/* A sum that a spreadsheet has made may have no label. */
+static bool is_zero(const struct readings *usd)
+{
+	return usd->valid && !usd->values[__builtin_ctz(usd->valid)];
+}
+
+/* A sum that a spreadsheet has made may have no label. Google's reports end with a sum of taxes, which is mostly 0. */
 static bool is_total(const struct bill *bill)
 {
 	bool has_text = false;
@@ -91,7 +98,7 @@ static bool is_total(const struct bill *bill)
 			return true;
 		has_text |= !bill->day.valid && cell->size && !cell_usd(*cell).valid;
 	}
-	return !has_text && !day_cell(bill).size;
+	return (!has_text || is_zero(&bill->usd)) && !day_cell(bill).size;
 }
 
 static bool is_dollar(struct slice currency)
@@ -286,6 +293,29 @@ static bool check_total(struct bill *bill, int64_t nusd)
 	return true;
 }
 
+static void note_span(struct bill *bill)
+{
+	const struct readings end = cell_day(sheet_cell(&bill->row, bill->layout->end_column));
+	const unsigned order = bill->order.chosen;
+
+	bill->rows_of_firsts += civil_date((uint32_t)bill->day.values[order]).day == 1;
+	bill->long_rows += end.valid >> order & 1 && end.values[order] > bill->day.values[order] + 1;
+}
+
+/*
+ * Consoles add up by the month unless they are told otherwise. Such an amount would be compared with a single day. A
+ * daily bill has only a few such rows, as for taxes.
+ */
+static bool check_spans(const struct bill *bill)
+{
+	const bool is_monthly = bill->rows_of_firsts == bill->day_rows && bill->comparison->day_count > 1;
+
+	return (!is_monthly && bill->long_rows <= bill->day_rows / 2) ||
+	       bill_refuse(bill->arguments, bill->first_line, "%s (expected an export by the day or by the hour)",
+		       is_monthly ? "each row is of a month's first day, and so seems to be of that whole month"
+				  : "most rows are of several days");
+}
+
 static bool add_row(struct bill *bill)
 {
 	int64_t nusd = bill->usd.values[bill->mark.chosen];
@@ -293,6 +323,7 @@ static bool add_row(struct bill *bill)
 
 	if (bill->is_total)
 		return !nusd || check_total(bill, nusd);
+	note_span(bill);
 	if (!usd_cell(bill).size && !c->empty_row_count++)
 		c->first_empty_line = bill->row.start.line;
 	if (!comparison_add_usd(c, &c->days[bill->day.values[bill->order.chosen] - c->first_day], SIDE_PROVIDER, nusd))
@@ -319,5 +350,5 @@ bool bill_read(const struct arguments *arguments, struct bill_layout *layout, st
 	sheet_close(&bill.sheet);
 	if (good && bill.top_total_line && !is_sum_of(&bill.all, bill.top_total_nusd))
 		return refuse_total(&bill, bill.top_total_line, bill.top_total_nusd);
-	return good;
+	return good && check_spans(&bill);
 }

@@ -44,7 +44,8 @@ static bool names_amount(struct slice name)
 {
 	return (names_usd(name) || cell_has_other_currency(name) ||
 		       cell_has_word(name, WORDS("cost", "costs", "amount", "spend", "charge", "charges", "total",
-						   "subtotal", "betrag", "kosten", "montant"))) &&
+						   "subtotal", "betrag", "kosten", "montant")) ||
+		       slice_starts_with_nocase(name, SLICE("coût"))) &&
 	       !cell_has_word(name, WORDS("center", "centre", "category", "type", "id", "description", "period",
 					    "tokens", "requests", "quantity", "rate")) &&
 	       !cell_is_words(name, WORDS("amountcurrency", "costcurrency", "usageamount", "lineitemusageamount"));
@@ -55,6 +56,12 @@ static bool names_usage_day(struct slice name)
 {
 	return cell_is_words(name, WORDS("day", "date", "usagedate", "usagestartdate", "usagestarttime", "startdate",
 					   "starttime", "chargeperiodstart", "lineitemusagestartdate"));
+}
+
+static bool names_usage_end(struct slice name)
+{
+	return cell_is_words(name,
+		WORDS("usageenddate", "usageendtime", "enddate", "endtime", "chargeperiodend", "lineitemusageenddate"));
 }
 
 /* ---- the header ---- */
@@ -177,6 +184,8 @@ static bool choose_columns(struct finding *f)
 	f->is_amount[layout->day_column] = false;
 	if (!choose(f, "usd-column", f->is_amount, names_usd, &layout->usd_column))
 		return false;
+	if (!count_marked(f, f->has_date, names_usage_end, &layout->end_column))
+		layout->end_column = layout->day_column;
 	layout->column_count = f->row.count;
 	snprintf(layout->day_name, BILL_NAME_BYTES, "%.*s", CELL_ARGUMENTS(f->row.cells[layout->day_column]));
 	snprintf(layout->usd_name, BILL_NAME_BYTES, "%.*s", CELL_ARGUMENTS(f->row.cells[layout->usd_column]));

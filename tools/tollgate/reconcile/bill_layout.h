@@ -12,6 +12,7 @@ struct bill_layout {
 	char separator;
 	struct sheet_place header;
 	unsigned column_count, day_column, usd_column;
+	unsigned end_column; /* says when a row's usage ended; day_column if none does */
 	char day_name[BILL_NAME_BYTES], usd_name[BILL_NAME_BYTES];
 	bool may_be_foreign;                  /* the name of the amounts' column does not say USD */
 	bool has_currency[SHEET_COLUMNS_MAX]; /* the columns that say which currency a row's amount is in */

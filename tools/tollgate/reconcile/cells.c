@@ -101,20 +101,33 @@ struct date_part {
 	size_t digits; /* 0: a month's name */
 };
 
+/* From 1; 0: it is none. A spreadsheet writes the names, or their starts, in its own language. */
+static unsigned month_named(struct slice name)
+{
+	static const char *const months[][5] = {{"january", "janvier"}, {"february", "février"},
+		{"march", "märz", "mrz", "mars"}, {"april", "avril"}, {"may", "mai"}, {"june", "juni", "juin"},
+		{"july", "juli", "juillet"}, {"august", "août"}, {"september", "septembre"},
+		{"october", "oktober", "octobre"}, {"november", "novembre"}, {"december", "dezember", "décembre"}};
+
+	for (unsigned month = 0; name.size >= 3 && month < 12; month++)
+		for (const char *const *each = months[month]; *each; each++)
+			if (slice_starts_with_nocase(slice_of_string(*each), name))
+				return month + 1;
+	return 0;
+}
+
 static bool take_date_part(struct slice *rest, struct date_part *part)
 {
-	static const char *const months[] = {"january", "february", "march", "april", "may", "june", "july", "august",
-		"september", "october", "november", "december", NULL};
 	struct slice text = take_any(rest, DIGITS);
 
 	*part = (struct date_part){.digits = text.size};
 	if (text.size)
 		return slice_decimal(text, 4, &part->number);
-	text = rest->size && isalpha((unsigned char)*rest->data) ? take_word(rest) : text;
-	while (text.size >= 3 && months[part->number])
-		if (slice_starts_with_nocase(slice_of_string(months[part->number++]), text))
-			return true;
-	return false;
+	while (text.size < rest->size && (!isascii(rest->data[text.size]) || isalpha(rest->data[text.size])))
+		text.size++;
+	*rest = slice_after(*rest, text.size);
+	part->number = month_named(text);
+	return part->number != 0;
 }
 
 /* -1: there is no such day. */
@@ -234,7 +247,7 @@ static unsigned take_signs(struct slice *rest, int *open_brackets)
 			++*open_brackets;
 		} else if (take(rest, ")")) {
 			--*open_brackets;
-		} else if (!take_any(rest, " +$").size && !take(rest, "USD") && !take(rest, "US$")) {
+		} else if (!take_any(rest, " +$").size && !take(rest, "USD") && !take(rest, "US")) {
 			return credits;
 		}
 	}

@@ -55,6 +55,30 @@ const READ = [
     "--usd-column=billedcost",
   ],
   [lines("a,b,c", "2026-01-12,2026-03-01,1234.5", "2026-01-13,2026-03-01,-0.25"), "--day-column=a", "--usd-column=c"],
+  [
+    lines(
+      "Date,Service description,Cost ($),Other savings ($),Unrounded subtotal ($),Subtotal ($)",
+      "2026-01-12,Vertex AI,1234.50,0.00,1234.500000,1234.50",
+      "2026-01-13,Vertex AI,0.00,-0.25,-0.250000,-0.25",
+      ",,,Subtotal,1234.250000,1234.25",
+      ",,,Tax,0.000000,0.00",
+      ",,,Filtered total,1234.250000,1234.25",
+    ),
+    "--usd-column=Subtotal ($)",
+  ],
+  [
+    lines(
+      "billingPeriodStartDate,date,costInBillingCurrency,costInUsd,billingCurrency,tags",
+      '01/01/2026,01/12/2026,1100,1234.49999999999999999,EUR,"{""a"": ""b""}"',
+      "01/01/2026,01/12/2026,0,1.234567890123456789E-17,EUR,",
+      "01/01/2026,01/13/2026,-0.2,-0.25,EUR,",
+    ),
+  ],
+  [lines("Tag;Kosten", "12.01.2026 00:00;1.234,50 $", "13.01.2026 00:00;-0,25 $", "Ergebnis;1.234,25 $")],
+  [lines("Tag;Kosten", "12.01.2026;1234,5", "13.01.2026;-0,25", "Gesamtsumme;1234,25")],
+  [lines("Jour;Coût", "12/01/2026;1\u202f234,50 $US", "13/01/2026;-0,25 $ US", "Somme;1\u202f234,25 $US")],
+  [dated("12-janv-26", "13 janv. 2026")],
+  [dated("12. Januar 2026", "13. Jan 26")],
   [dated("12.01.2026", "13.01.2026")],
   [dated("1/12/2026 11:59:59 PM", "1/13/2026 12:00 AM")],
   [dated("Jan 12, 2026", "13 January 2026")],
@@ -76,6 +100,11 @@ const REFUSED = [
   [dated("46034", "46035"), /line 2: "46034" .* is a number.*format the column as dates/],
   [dated("2026-01-12 10:00 PST", "2026-01-13"), /line 2: .* is no day/],
   [dated("2026-01-12T00:00+01:00", "2026-01-13T00:00+01:00"), /line 2: .*another time zone/],
+  [dated("2026-01-01", "2026-02-01"), /line 2: each row is of a month's first day.*by the day/],
+  [
+    lines("Usage start date,Usage end date,Cost ($)", "2026-01-01,2026-01-30,1", "2026-01-02,2026-01-31,1"),
+    /line 2: most rows are of several days.*by the day/,
+  ],
   [dated("2026-01-12", "2062-01-13"), /wrong year/],
   [priced("12", "1.234"), /line 3: "1.234" is ambiguous.*--decimal-mark point or --decimal-mark comma/],
   [priced("1.5", "1,5"), /line 3: "1,5" differs from line 2 in the decimal mark/],
@@ -145,6 +174,23 @@ const tests = {
     ]) {
       const options = ["--json", "--date-order", order, "--decimal-mark", mark];
       assert.deepEqual(usdOf((await world.bill("day;usd\n01/02/2026;1.234", ...options)).json), [expected]);
+    }
+  },
+
+  async "months may have their German or French names"(world) {
+    const names = [
+      "Januar Februar März April Mai Juni Juli August September Oktober November Dezember",
+      "Jan Feb Mrz Apr Mai Jun Jul Aug Sep Okt Nov Dez",
+      "janv. févr. mars avr. mai juin juil. août sept. oct. nov. déc.",
+    ];
+    for (const months of names.map((each) => each.split(" "))) {
+      const rows = months.map((month, i) => `15-${month}-26;${i + 1}`);
+      const { json, stderr } = await world.bill(lines("day;usd", ...rows), "--json");
+      assert.deepEqual(
+        json && usdOf(json).filter(([, usd]) => usd),
+        months.map((_, i) => [`2026-${`${i + 1}`.padStart(2, "0")}-15`, i + 1]),
+        stderr,
+      );
     }
   },
 
