@@ -42,13 +42,15 @@ enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL }
 	"keys: [cmluZ3JpbmdyaW5ncmluZ3JpbmdyaW5ncmluZ3Jpbmc=] }\n"
 
 #define USERS "workspaces: [{ id: default, users: { header: x-user } }]\n"
-#define TEAM(more, of_budget)                                                                                          \
-	"  - { name: owned, secret: " TEAM_KEY ", team: lab, user: ann }\n"                                            \
+#define TEAM(of_key, more, of_budget)                                                                                  \
+	"  - { name: owned, secret: " TEAM_KEY ", team: lab, user: ann" of_key " }\n"                                  \
 	"teams: [{ id: lab, users: { budget: { monthly_usd: 100000" of_budget " } }" more " }]\n"
+/* The key has it in one row and the team in the other, so their difference leaves out the guardrails' own work. */
+#define GUARDRAIL ", guardrails: { max_input_bytes: 9000000 }"
 #define POLICIES                                                                                                       \
-	TEAM(", tags: { cost_center: \"4100\" }, routing: { allowed_providers: [test] }, "                             \
-	     "guardrails: { max_input_bytes: 9000000 }",                                                               \
-		", models: [{ match: \"*small*\", monthly_usd: 50000 }, { match: \"*large*\", monthly_usd: 0 }]")
+	TEAM("", ", tags: { cost_center: \"4100\" }, routing: { allowed_providers: [test] }" GUARDRAIL,                \
+		", models: [{ match: \"*small*\", monthly_usd: 50000 }, { match: \"*large*\", monthly_usd: 0 }]")      \
+	"routing: { rules: [{ when: { model: test/small, percent: 100 }, use: { model: test/small } }] }\n"
 #define ISSUER                                                                                                         \
 	"identity: { issuers: [{ issuer: \"https://id.example\", jwks_url: \"http://10.0.0.2/keys\", "                 \
 	"audience: tollgate, keys: [{ key: plain }] }] }\n"
@@ -167,7 +169,7 @@ static const struct scenario scenarios[] = {
 	{"agent-everything", run_turns, .request = {CHAT, EVERYTHING_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
 #endif
 	{"agent-person", run_turns, .request = {CHAT, TEAM_KEY, NULL, "[DONE]", AGENT(false, 120000)},
-		.more_settings = TEAM("", "")},
+		.more_settings = TEAM(GUARDRAIL, "", "")},
 	{"agent-policies", run_turns, .request = {CHAT, TEAM_KEY, NULL, "[DONE]", AGENT(false, 120000)},
 		.more_settings = POLICIES},
 	{"agent-500k", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 500000)}},
