@@ -8,6 +8,7 @@ from pathlib import Path
 import counts
 import generated
 import lint
+import manual
 import rules
 import shares
 import tree
@@ -189,6 +190,16 @@ class Shares(InTree):
 
     def test_only_the_field_of_limits_covers_one(self) -> None:
         self.expect("enum { NEW_MAX = 64 };", "route/new.c: if teams share", row="| Jobs | `NEW_MAX` | None | `JOBS_MAX` |")
+
+
+class Manual(InTree):
+    def test_only_what_a_user_reads_counts(self) -> None:
+        self.write("docs/a.md", "One two.\n<!-- generated: table -->\n| not | counted |\n<!-- end generated -->\nThree.")
+        self.write("docs/reference/b.md", "Four five.")
+        self.write("docs/reference/c.md", "# Settings\n\n<!-- `make docs` writes this page -->\nNot counted.")
+        self.write("docs/internals/d.md", "Not counted.")
+        self.assertEqual(manual.problems(self.root, 5), [])
+        self.assertIn("the manual has 5 words, and at most 4", manual.problems(self.root, 4)[0])
 
 
 class Generated(InTree):
