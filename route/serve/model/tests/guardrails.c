@@ -2,6 +2,7 @@
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/serve/call/guard.h"
+#include "route/serve/model/tests/slow_text.h"
 
 #include <stdio.h>
 
@@ -151,8 +152,8 @@ SPEC(a_request_that_is_slow_to_search_leaves_the_shard)
 	for (int digits = 1000; digits <= 5000; digits += 2000) {
 		char body[5200];
 
-		snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"a\":\"a@example.org\",\"b\":\"%0*d b@example.org\""),
-			digits, 0);
+		snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"a\":\"a@example.org\",\"b\":\"%s b@example.org\""),
+			slow_text(digits));
 		chat("free", body);
 		assert_int_equal(client.request->offloaded, digits > 3000);
 		while (client.request->offloaded)
@@ -170,7 +171,8 @@ SPEC(an_answer_that_is_slow_to_search_leaves_the_shard)
 	for (int digits = 1000; digits <= 5000; digits += 4000) {
 		char body[5600];
 
-		snprintf(body, sizeof(body), ANSWER("b@example.org\",\"refusal\":\"%0*d c@example.org"), digits, 0);
+		snprintf(body, sizeof(body), ANSWER("b@example.org\",\"refusal\":\"%s c@example.org"),
+			slow_text(digits));
 		chat("free", CHAT_WITH("solo", ",\"user\":\"a@example.org\""));
 		provider_answers(0, 200, body);
 		assert_int_equal(client.ended, digits == 1000);

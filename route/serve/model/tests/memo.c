@@ -2,6 +2,7 @@
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/serve/model/cache/cache.h"
+#include "route/serve/model/tests/slow_text.h"
 
 #ifdef CONFIG_HYPERSCAN
 
@@ -317,8 +318,8 @@ SPEC(a_search_that_gives_up_leaves_no_placeholder_behind)
 	static struct seen seen;
 
 	for (int digits = 1000; digits <= 2400; digits += 1400) {
-		snprintf(drawn.system.text, TEXT_BYTES_MAX, "%0*d", digits, 0);
-		snprintf(drawn.messages[1].text, TEXT_BYTES_MAX, "%0*d, see 4155550132", digits, 0);
+		snprintf(drawn.system.text, TEXT_BYTES_MAX, "%s", slow_text(digits));
+		snprintf(drawn.messages[1].text, TEXT_BYTES_MAX, "%s, see 4155550132", slow_text(digits));
 		assert_true(write_body(&drawn));
 		make_call(&drawn, "whole", &seen);
 		assert_int_equal(seen.left_shard, digits > 1000);
