@@ -19,10 +19,10 @@ enum { OFFLOAD_LANES = 4 }; /* of a group */
 
 struct offload_lane {
 	struct shard *thread;
-	unsigned number;                  /* within its group */
-	_Atomic unsigned job_count;       /* 0: it is free, and the next four mean nothing */
+	unsigned number;                       /* within its group */
+	_Atomic unsigned job_count;            /* 0: it is free, and the next four mean nothing */
 	_Atomic uint64_t workspace, team, key; /* who took it when it was last free */
-	_Atomic uint64_t since_ns;        /* when its present job began */
+	_Atomic uint64_t since_ns;             /* when its present job began */
 	struct pace pace;
 };
 

@@ -91,10 +91,10 @@ struct pii_match {
 struct pii_found {
 	const struct pii_match *matches; /* in order, without overlaps; valid until the scanner's next use */
 	size_t count;
-	size_t decided;                     /* where the next search resumes; the text's size if it is not open */
-	struct slice context; /* for the next search, without escapes; valid as the matches and the text are */
-	enum pii_tail tail;                 /* the tail of a key that reaches `decided` */
-	struct pii_table table;             /* the state at `decided`, if the text is open */
+	size_t decided;         /* where the next search resumes; the text's size if it is not open */
+	struct slice context;   /* for the next search, without escapes; valid as the matches and the text are */
+	enum pii_tail tail;     /* the tail of a key that reaches `decided` */
+	struct pii_table table; /* the state at `decided`, if the text is open */
 	struct pii_private_key private_key; /* likewise */
 };
 

@@ -14,8 +14,8 @@ struct event_filter { /* Set the first three members and zero the rest. */
 	struct guard_editor *editor;
 	bool (*concerns)(
 		const struct guard_editor *editor, struct slice event); /* false: skip it unread. May be NULL. */
-	bool repeats; /* Of events that differ only in a delta, the editor need see the rest only once. */
-	struct text unfinished;                                         /* the start of an incomplete event */
+	bool repeats;           /* Of events that differ only in a delta, the editor need see the rest only once. */
+	struct text unfinished; /* the start of an incomplete event */
 	struct text edited, out;
 	struct channel *channels;
 	unsigned channel_count;

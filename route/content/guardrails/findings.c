@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <errno.h>
 
-enum { BY_WORDS = 0x80 }; /* beside a match's kind */
+enum { BY_WORDS = 0x80 };             /* beside a match's kind */
 enum { NOTES_BYTES_MAX = 256 << 10 }; /* for about 80,000 matches */
 
 /* Replaying a run costs about as much as searching an eighth of its bytes, and four bytes for each of its notes. */
