@@ -19,11 +19,12 @@ import {
 } from "../lib/budgets";
 import { percent } from "../lib/format";
 import { batched, useLoaded } from "../lib/hooks";
-import type { Nusd } from "../lib/money";
+import { type Nusd, exactUsd } from "../lib/money";
 import type { Key, Stored } from "../lib/objects";
 import type { Refusal } from "../lib/refusals";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
+import type { Standing } from "../lib/standing";
 import { type Tenants, governs, isDeclared, keyUrl, mayChange, teamUrl, titleOf } from "../lib/tenants";
 import { update } from "../lib/writes";
 import { FormOpener } from "./actions";
@@ -64,15 +65,22 @@ export function cannotRaise(scope: string, owner?: Stored) {
   return isDeclared(owner) ? "The configuration file sets it, so raise it there." : null;
 }
 
+/** Throws unless the new amount of a limit that refuses leaves more room than the old one. */
+export function checkLifts(amount: Nusd, limit = 0n, spent = 0n) {
+  const floor = spent > limit ? spent : limit;
+  if (amount <= floor) throw new Error(`This amount does not lift the refusal. Enter more than ${exactUsd(floor)}.`);
+}
+
 interface RaiseProps {
   limit: Limit;
   owner?: Stored;
   spent?: Nusd;
   needed?: Nusd;
+  refuses: boolean;
   primary?: boolean;
 }
 
-export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
+export function Raise({ limit, owner, spent, needed, refuses, primary }: RaiseProps) {
   if (!owner || cannotRaise(limit.scope, owner)) return null;
   const { amount, patch } = locate(owner, limit);
   if (amount == null) return null;
@@ -86,7 +94,10 @@ export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
       fields={[{ path: "amount", label: "New limit (USD)", kind: "usd", required: true }]}
       object={{ amount }}
       submit="Save"
-      onSubmit={(values) => update(`Saved the budget of ${whose}`, path, owner, patch(values.amount))}
+      onSubmit={(values) => {
+        if (refuses) checkLifts(values.amount as Nusd, amount, spent);
+        return update(`Saved the budget of ${whose}`, path, owner, patch(values.amount));
+      }}
     >
       <p>
         The limit{limit.match && ` for the models ${limit.match}`} is <Money of={amount} />
@@ -113,6 +124,16 @@ export const Used = ({ of, refuses }: { of: Counted; refuses: boolean }) => (
     {percent(share(of))}
   </div>
 );
+
+/** What a budget leaves a key, and whose budget it is. */
+export function LeftOf({ budget }: { budget: NonNullable<Standing["budget"]> }) {
+  const whose = { key: "its own", team: "its team's", user: "its owner's" }[budget.scope] ?? `the ${budget.scope}'s`;
+  return (
+    <>
+      <Money of={left(budget)} /> left of {whose} {budget.window} <Money of={budget.limit_usd} />
+    </>
+  );
+}
 
 function nameOfBudget({ scope, id, name }: Budget, { teamName, workspaceName }: Tenants) {
   return scope === "team" ? teamName(id) : scope === "workspace" ? workspaceName(id) : (name ?? id);
@@ -149,12 +170,12 @@ export function resets(budget: Budget, name: string) {
 
 const findKey = batched<Key>("/admin/keys?ids=");
 
-function RaiseKey({ of }: { of: Budget }) {
+function RaiseKey({ of, refuses }: { of: Budget; refuses: boolean }) {
   const key = useLoaded(mayChange("key") ? of.id : null, findKey);
   return (
     <>
       {(key.loading || key.error) && <small aria-busy={key.loading}>{key.error?.message}</small>}
-      <Raise limit={of} owner={key.data} spent={of.spent_usd} />
+      <Raise limit={of} owner={key.data} spent={of.spent_usd} refuses={refuses} />
     </>
   );
 }
@@ -169,6 +190,7 @@ export function budgetColumns(rows: Budget[], tenants: Tenants, refusals: Refusa
     const text = others.length ? `Refusing ${others.length + 1} keys` : <RefusedSince of={first} />;
     return { tone: "bad", text } as const;
   }
+  const refuses = (budget: Budget) => state(budget).tone === "bad";
   const raises = (budget: Budget) =>
     budget.scope === "key" ? mayChange("key") : !cannotRaise(budget.scope, ownerOf(budget));
   const acts = (budget: Budget) => raises(budget) || resets(budget, "");
@@ -198,9 +220,9 @@ export function budgetColumns(rows: Budget[], tenants: Tenants, refusals: Refusa
       actionsColumn((each) => (
         <>
           {each.scope === "key" ? (
-            <RaiseKey of={each} />
+            <RaiseKey of={each} refuses={refuses(each)} />
           ) : (
-            <Raise limit={each} owner={ownerOf(each)} spent={each.spent_usd} />
+            <Raise limit={each} owner={ownerOf(each)} spent={each.spent_usd} refuses={refuses(each)} />
           )}
           {resets(each, nameOfBudget(each, tenants))}
         </>

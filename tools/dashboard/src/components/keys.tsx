@@ -1,7 +1,6 @@
 // Making, handing over, listing and changing keys.
 import type { ComponentChildren } from "preact";
 import { change, refresh } from "../lib/api";
-import { left } from "../lib/budgets";
 import type { Field } from "../lib/fields";
 import type { ListResource } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
@@ -17,7 +16,7 @@ import { rewrite } from "../lib/writes";
 import { zoned, zonedMinute } from "../lib/zone";
 import { Action, FormOpener, More } from "./actions";
 import { Affected } from "./affected";
-import { Used } from "./budgets";
+import { LeftOf, Used } from "./budgets";
 import { LastUse, RefusedSince } from "./last_use";
 import { Failure } from "./layout";
 import { handOver } from "./new_secrets";
@@ -185,12 +184,11 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
       </div>
     );
     if (!budget) return call ? <small>{call}</small> : null;
-    const whose = { key: "its own", team: "its team's", user: "its owner's" }[budget.scope] ?? `the ${budget.scope}'s`;
     return (
       <div class="named">
         <Used of={budget} refuses={!!refusalOf(key)?.budget} />
         <small>
-          <Money of={left(budget)} /> left of {whose} {budget.window} <Money of={budget.limit_usd} />
+          <LeftOf budget={budget} />
           {call}
         </small>
       </div>

@@ -18,10 +18,11 @@ import { useRange } from "../lib/ranges";
 import type { Refusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
+import { useStandings } from "../lib/standing";
 import { type Tenants, keyUrl } from "../lib/tenants";
 import { zoned, zonedMinute } from "../lib/zone";
 import { Items } from "./affected";
-import { Used } from "./budgets";
+import { LeftOf, Used } from "./budgets";
 import { Revoke } from "./keys";
 import { RefusedSince } from "./last_use";
 import { Card, Failure, Notice } from "./layout";
@@ -101,7 +102,13 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
     const limit = refusal ?? tightest(person);
     return (
       limit && (
-        <RaisePerson person={refusal?.person ?? person} limit={limit} needed={refusal?.needed} primary={!!refusal} />
+        <RaisePerson
+          person={refusal?.person ?? person}
+          limit={limit}
+          needed={refusal?.needed}
+          refuses={!!refusal}
+          primary={!!refusal}
+        />
       )
     );
   }
@@ -206,14 +213,19 @@ export function KeysToRevoke({ workspace, id, team }: Who) {
   );
 }
 
-export function OwnedKeys({ workspace, user }: Record<"workspace" | "user", string>) {
-  const list = useList<Key>(ownedKeysPath(workspace, user));
+export function OwnedKeys({ list }: { list: ReturnType<typeof useList<Key>> }) {
+  const standings = useStandings(list.rows);
+  function binding(key: Key) {
+    const budget = standings.of(key)?.budget;
+    return budget && <LeftOf budget={budget} />;
+  }
   if (!list.rows.length && !list.error) return null;
   return (
     <Card title="Virtual keys" about="This person owns these keys, so each call with one counts for them.">
+      <Failure error={standings.error} />
       <ListTable<Key>
         label="Virtual keys"
-        list={list}
+        list={{ ...list, loading: list.loading || standings.loading }}
         rowKey={({ id }) => id}
         empty="This person owns no virtual key."
         columns={[
@@ -222,6 +234,7 @@ export function OwnedKeys({ workspace, user }: Record<"workspace" | "user", stri
             cell: (key) => <Named name={<a href={keyUrl(key.id)}>{key.name}</a>} detail={key.secret_prefix} />,
           },
           { title: "Status", cell: (key) => <State of={key.status} /> },
+          list.rows.some(binding) && { title: "Tightest budget", cell: binding },
           may("DELETE /admin/keys/{id}") &&
             actionsColumn(
               (key) => key.status !== "revoked" && <Revoke name={key.name} path={`/admin/keys/${key.id}`} />,

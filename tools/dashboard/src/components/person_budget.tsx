@@ -20,7 +20,7 @@ import { type Tenants, boundTo, personUrl, useTenants } from "../lib/tenants";
 import { update } from "../lib/writes";
 import { zonedMinute } from "../lib/zone";
 import { Opener } from "./actions";
-import { Used, WiderBudgets, resets } from "./budgets";
+import { Used, WiderBudgets, checkLifts, resets } from "./budgets";
 import { Form } from "./form";
 import { RefusedSince } from "./last_use";
 import { Card, Loaded } from "./layout";
@@ -51,12 +51,14 @@ interface RaiseProps {
   person: Person;
   limit: Limit;
   needed?: Nusd;
+  refuses: boolean;
 }
 
 interface FormProps {
   person: Profile;
   limit: Limit;
   needed?: Nusd;
+  refuses: boolean;
   tenants: Tenants;
   onDone: () => void;
 }
@@ -70,7 +72,7 @@ function raised({ window, match }: Limit, amount: unknown, own?: OwnSettings): J
   return { models: [...others, { match, ...models.find((each) => each.match === match), ...change }] };
 }
 
-function RaiseForm({ person, limit, needed, tenants, onDone }: FormProps) {
+function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProps) {
   const { window, match } = limit;
   const name = nameOfPerson(person);
   const replaced = boundTo() === "team" ? person.inTeam : person.own;
@@ -87,8 +89,9 @@ function RaiseForm({ person, limit, needed, tenants, onDone }: FormProps) {
     { path: "until", label: "How long", kind: "select", choices, hint, wide: true },
   ];
 
-  async function save({ amount, until }: JsonObject) {
-    const patch = { budget: raised(limit, amount, replaced), until: until === FOR_GOOD ? null : until };
+  async function save({ amount: wanted, until }: JsonObject) {
+    if (refuses) checkLifts(wanted as Nusd, amount ?? 0n, row && isCounted(row) ? row.spent_usd : 0n);
+    const patch = { budget: raised(limit, wanted, replaced), until: until === FOR_GOOD ? null : until };
     await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
     onDone();
   }
@@ -132,11 +135,11 @@ function RaiseLoaded({ person, ...form }: Omit<FormProps, "person"> & { person: 
   );
 }
 
-function RaiseDialog({ person, limit, needed, onDone }: RaiseProps & { onDone: () => void }) {
+function RaiseDialog(props: RaiseProps & { onDone: () => void }) {
   const tenants = useTenants();
   return (
     <Loaded from={{ ...tenants.teams, loading: tenants.loading }}>
-      {() => tenants.workspaces.data && <RaiseLoaded {...{ person, limit, needed, tenants, onDone }} />}
+      {() => tenants.workspaces.data && <RaiseLoaded {...props} tenants={tenants} />}
     </Loaded>
   );
 }
@@ -214,7 +217,7 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
           windows.some((row) => !cannotRaisePerson(person, row) || (isCounted(row) && resets(row, ""))) &&
             actionsColumn((row) => (
               <>
-                <RaisePerson person={person} limit={row} />
+                <RaisePerson person={person} limit={row} refuses={refuses(row)} />
                 {isCounted(row) && resets(row, nameOfPerson(person))}
               </>
             )),

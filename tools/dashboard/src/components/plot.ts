@@ -65,6 +65,10 @@ function drawMarks(plot: uPlot, marksMs: number[], color: string) {
 const isCounted = ({ barMs, series }: Plotted) =>
   barMs && series.every(({ values }) => values.every((value) => Number.isInteger(value ?? 0)));
 
+const VALUE_STEPS = Array.from({ length: 28 }, (_, at) => at - 12).flatMap((power) =>
+  [1, 2, 2.5, 5].map((digits) => Number(`${digits}e${power}`)),
+);
+
 const TICK_STEPS_MS = [1, 5, 15, 30, 60, 120, 300, 900, 1800, 3600, 10_800, 21_600, 43_200]
   .concat([1, 2, 7, 14, 30, 90, 365, 3650].map((days) => days * 86_400))
   .map((seconds) => seconds * 1000);
@@ -137,7 +141,10 @@ export function plotOptions(
         ...axis,
         size: (_plot, labels: string[] | null) => 14 + 7 * Math.max(4, ...(labels ?? []).map(({ length }) => length)),
         grid: { stroke: colorOf("grid-line"), width: 1 },
-        values: (_plot, ticks) => ticks.map((tick) => (tick % 1 && isCounted(current()) ? "" : current().format(tick))),
+        // A step is at most 2.5 times the one before it, so even a flat chart gets a label above 0.
+        space: (_plot, _axis, _least, _most, heightPx) => Math.min(30, heightPx / 3),
+        incrs: () => (isCounted(current()) ? VALUE_STEPS.filter(Number.isInteger) : VALUE_STEPS),
+        values: (_plot, ticks) => ticks.map((tick) => current().format(tick)),
       },
     ],
     series: [{}, ...series.map(drawn).reverse()],

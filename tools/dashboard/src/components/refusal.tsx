@@ -20,9 +20,9 @@ export const REFUSED_SHOWN = 8;
 
 export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) =>
   of.person ? (
-    <RaisePerson person={of.person} limit={of} needed={of.needed} primary={primary} />
+    <RaisePerson person={of.person} limit={of} needed={of.needed} refuses primary={primary} />
   ) : (
-    <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} primary={primary} />
+    <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} refuses primary={primary} />
   );
 
 /** A sentence that names the budget, and tells why the request does not fit it. */

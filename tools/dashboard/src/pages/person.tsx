@@ -8,6 +8,8 @@ import { Banner, LastRefusal, RefusalBanner } from "../components/refusal";
 import { Clients, CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
 import { change } from "../lib/api";
 import { covering, useBudgets } from "../lib/budgets";
+import { useList } from "../lib/hooks";
+import type { Key } from "../lib/objects";
 import {
   type OwnSettings,
   type Person,
@@ -16,6 +18,7 @@ import {
   mayChangePerson,
   nameOfPerson,
   offboard,
+  ownedKeysPath,
   personPath,
   useOtherIds,
   useProfile,
@@ -102,7 +105,10 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
   const others = useOtherIds(person);
   const [refusal] = refusals.people;
   const { error, key_id } = newest.receipt ?? {};
-  const shared = useBudgets(key_id);
+  const owned = useList<Key>(ownedKeysPath(workspace, id), Infinity);
+  // Nobody shares the budget of a key that they own.
+  const sharedKey = owned.data && !owned.rows.some((key) => key.id === key_id) ? key_id : null;
+  const shared = useBudgets(sharedKey);
   // Their own budget and their being disabled have banners that end when the cause does.
   const isNews = error?.code !== "user_disabled" && !(error?.code === "budget_exceeded" && error.scope === "user");
   const ofTeam = team && <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>;
@@ -117,7 +123,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
       }
       actions={mayChangePerson(person) && <Offboard person={person} others={others.data} tenants={tenants} />}
     >
-      <div class="stack" aria-busy={loading || refusals.loading || others.loading}>
+      <div class="stack" aria-busy={loading || owned.loading || refusals.loading || others.loading}>
         <Failure error={refusals.error ?? others.error} />
         {others.data?.map(otherId)}
         {person.status === "disabled" && (
@@ -130,9 +136,10 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
       </div>
       <Usage subject={subject} newest={newest}>
         <PersonBudget person={person} tenants={tenants} refusal={refusal} />
+        <OwnedKeys list={owned} />
         <CoveringBudgets
           from={shared}
-          rows={covering(shared.rows, { workspace, team, key: key_id ?? undefined })}
+          rows={covering(shared.rows, { workspace, team, key: sharedKey ?? undefined })}
           tenants={tenants}
           note="This person shares the following ones, so a change to them affects others too."
         />
@@ -141,7 +148,6 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
         <SpentByKey subject={subject} />
         <KeysOfPerson workspace={workspace} user={id} />
       </div>
-      <OwnedKeys workspace={workspace} user={id} />
       <Clients subject={subject} />
       {own && <Own person={person} of={own} tenants={tenants} />}
       {team && inTeam && <Own person={person} of={inTeam} team={team} tenants={tenants} />}
