@@ -168,6 +168,7 @@ struct scim_offboarding {
 	struct trie done;     /* the ids of the keys that have a stage, since two names may be one person's */
 	char **disabled_keys; /* from malloc() */
 	size_t disabled_count, disabled_capacity;
+	bool changes_hands; /* the name at hand was another user's */
 };
 
 /* Any later change of a key changes its mark. Then an admin has decided about it, and SCIM leaves it alone. */
@@ -214,7 +215,7 @@ static bool disable_key(struct scim_offboarding *o, const struct key_settings *k
 
 static bool note_spelling(struct scim_offboarding *o, struct slice person)
 {
-	return !scim_blocker(o->next, person) || trie_put(o->offboarded, person, NULL, NULL) ||
+	return !(o->changes_hands || scim_blocker(o->next, person)) || trie_put(o->offboarded, person, NULL, NULL) ||
 	       draft_refuse_memory(o->draft);
 }
 
@@ -255,14 +256,21 @@ static bool note_spellings(struct scim_offboarding *o, const char *person)
 		       note_spelling(o, slice_of_string(signed_in)));
 }
 
-/* Lifting a block revokes personal keys too: another node may have made one before it heard of the block. */
-static bool offboard_name(struct scim_offboarding *o, const char *name)
+/*
+ * Lifting a block revokes personal keys too: another node may have made one before it heard of the block. So does
+ * taking another user's earlier name, since their keys would call as the newcomer, and outlast their own leaving.
+ */
+static bool offboard_name(struct scim_offboarding *o, const struct scim_user_settings *user, const char *name)
 {
 	const struct scim_index *index = &o->draft->tenancy->config->tenants->people.scim;
 	char person[PERSON_NAME_BYTES];
 
-	if (!person_make_id(index->callers, o->issuer, slice_of_string(name), person) ||
-		(!scim_blocker(o->next, slice_of_string(person)) && !scim_blocker(index, slice_of_string(person))))
+	if (!person_make_id(index->callers, o->issuer, slice_of_string(name), person))
+		return true;
+	o->changes_hands = name == user->names[o->issuer->scim.id_from] &&
+			   scim_changes_hands(index, slice_of_string(person), user);
+	if (!o->changes_hands && !scim_blocker(o->next, slice_of_string(person)) &&
+		!scim_blocker(index, slice_of_string(person)))
 		return true;
 	return note_spellings(o, person) && end_keys(o, TENANT_PERSONAL_KEY, person) && end_keys(o, TENANT_KEY, person);
 }
@@ -278,7 +286,7 @@ bool draft_offboard_scim_user(
 	for (unsigned i = 0; good && i < marks->count; i++)
 		good = review_mark(&o, marks->list[i]);
 	for (unsigned i = 0; good && (name = scim_user_name(o.issuer, user, i)); i++)
-		good = offboard_name(&o, name);
+		good = offboard_name(&o, user, name);
 	*marks = (struct strings){.list = config_alloc(&d->memory, o.disabled_count + 1, sizeof(char *))};
 	for (; marks->list && marks->count < o.disabled_count; marks->count++)
 		marks->list[marks->count] = o.disabled_keys[marks->count];

@@ -75,6 +75,19 @@ bool scim_knows(const struct scim_index *index, struct slice person)
 	return standing_of(index, person) != STANDING_UNKNOWN;
 }
 
+bool scim_changes_hands(const struct scim_index *index, struct slice person, const struct scim_user_settings *taker)
+{
+	const struct trie_entry *entry;
+	LOCAL_TEXT(key, KEY_BYTES);
+
+	text_char(&key, LIST_OF_EARLIER_HOLDERS);
+	print_person(index, person, &key);
+	entry = next_in_list(index, key, NULL);
+	if (entry && strcmp(((const struct scim_user_settings *)entry->value)->id, taker->id) == 0)
+		entry = next_in_list(index, key, taker->id);
+	return entry && !standing_in(index, LIST_OF_HOLDERS, person);
+}
+
 const struct issuer_settings *scim_blocker(const struct scim_index *index, struct slice person)
 {
 	LOCAL_TEXT(key, PERSON_NAME_BYTES);

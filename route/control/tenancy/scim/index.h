@@ -32,6 +32,8 @@ bool scim_blocks_in(const struct scim_index *index, struct slice person, const c
 void scim_hash_person(const struct scim_index *index, struct slice person, uint8_t sha256[static 32]);
 bool scim_blocks_hash_in(const struct scim_index *index, const uint8_t sha256[static 32], const char *workspace);
 bool scim_knows(const struct scim_index *index, struct slice person); /* Some user stands for them. */
+/* Whether nobody has this person's name now, and another than `taker` had it. */
+bool scim_changes_hands(const struct scim_index *index, struct slice person, const struct scim_user_settings *taker);
 bool scim_is_same_person(const struct scim_index *index, const char *a, const char *b);
 
 const struct issuer_settings *scim_issuer_of(const struct scim_index *index, const struct scim_user_settings *user);

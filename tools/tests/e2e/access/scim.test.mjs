@@ -166,6 +166,22 @@ const tests = {
     assert.deepEqual([await use(world, key), await useAs(world, "moved")], ["200", BLOCKED]);
   },
 
+  async "a name that changes hands ends its personal keys, and one that its user takes back does not"(world) {
+    const leaver = await create(world, { userName: "reused" }),
+      key = await ownKey(world, "reused");
+    const rename = (user, value) => patch(world, user, { op: "replace", path: "userName", value });
+    for (const name of ["away", "reused", "away"]) await rename(leaver, name);
+    assert.equal(await use(world, key), "200");
+    const newcomer = await create(world, { userName: "Reused" });
+    assert.equal(await use(world, key), "401 invalid_api_key");
+    const next = await ownKey(world, "reused");
+    await setActive(world, newcomer, true);
+    await rename(newcomer, "elsewhere");
+    assert.equal(await use(world, next), "200");
+    await rename(leaver, "reused");
+    assert.equal(await use(world, next), "401 invalid_api_key");
+  },
+
   async "somebody who never called is refused wherever the issuer's rules reach, also in a later workspace"(world) {
     await create(world, { userName: "early", active: false });
     await must(admin(world, "POST", "/admin/workspaces", { id: "later" }));

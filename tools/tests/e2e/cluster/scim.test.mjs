@@ -96,6 +96,16 @@ const tests = {
     }
   },
 
+  async "a newcomer who takes an earlier name does not get its accounts"({ nodes: [node], issuer }) {
+    const user = await create(node, { userName: "reused" }),
+      token = await issuer.token({ sub: "reused" });
+    await connect(node, token, "tools/jira", "reused");
+    await expect(200, scim(node, "PUT", `Users/${user.id}`, { userName: "renamed" }));
+    await until(() => isConnected(node, token), "the account is known");
+    await create(node, { userName: "reused" });
+    assert.equal(await isConnected(node, token), false);
+  },
+
   async "two nodes that get the same new user make one"({ cluster, nodes }) {
     await Promise.all(nodes.map((node) => scim(node, "POST", "Users", { userName: "once" })));
     await cluster.converged();
