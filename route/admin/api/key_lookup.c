@@ -102,7 +102,7 @@ static void admin_key_lookup(struct request *request)
 	struct text json = arena_text(&request->arena, 4096);
 	uint8_t sha256[SECRET_HASH_BYTES];
 	struct lockout *lockout = request->worker->services->lockout;
-	char user_name[PERSON_NAME_BYTES] = "";
+	struct key_owner owner = {.key_id = NULL};
 	struct holder holder;
 
 	if (lockout_left_ns(lockout, guesser_id(request), request_now_ns(request))) {
@@ -129,8 +129,7 @@ static void admin_key_lookup(struct request *request)
 			SLICE("No key or admin token that you may list has this secret."), SLICE_NONE);
 		return;
 	}
-	if (holder.personal &&
-		key_owner_name(request->settings, request->worker->json, holder.personal, user_name) < 0) {
+	if (holder.personal && key_owner_read(request->settings, request->worker->json, holder.personal, &owner) < 0) {
 		request_refuse_memory(request);
 		return;
 	}
@@ -140,7 +139,7 @@ static void admin_key_lookup(struct request *request)
 	json_put_string(&json, "name", holder.name);
 	json_put_string(&json, "workspace", holder.workspace);
 	json_put_string(&json, "user", holder.user);
-	json_put_string(&json, "user_name", *user_name ? user_name : NULL);
+	json_put_string(&json, "user_name", *owner.name ? owner.name : NULL);
 	json_put_bool(&json, "works", holder.works);
 	json_put_bool(&json, "replaced", holder.replaced);
 	text_literal(&json, "}\n");

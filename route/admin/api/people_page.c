@@ -102,26 +102,43 @@ static int add_owner(struct people_page *page, const char *workspace, const char
 	return (*seen)->last_ns ? 0 : set_label(page, &(*seen)->team, team);
 }
 
+static int add_named_owner(
+	struct people_page *page, const char *workspace, const char *user, const char *team, const char *name)
+{
+	struct person_seen *seen;
+	int rc = add_owner(page, workspace, user, team, &seen);
+
+	return rc < 0 || !seen || seen->name || !name ? rc : set_label(page, &seen->name, name);
+}
+
+/* Their token may call in another workspace than the key's, and makes new keys until they are offboarded there too. */
 static int add_key_maker(struct people_page *page, struct json_parser *json, const struct personal_key_settings *key)
 {
-	char name[PERSON_NAME_BYTES];
-	struct person_seen *seen;
-	int rc = add_owner(page, key->workspace, key->user, key->team, &seen);
+	const struct request *request = page->request;
+	const struct key_settings *of_token;
+	struct key_owner owner;
+	int rc;
 
-	if (rc < 0 || !seen || seen->name)
+	if (!is_wanted(page->query.filter.equals[DIMENSION_USER], key->user))
+		return 0;
+	rc = key_owner_read(request->settings, json, key, &owner);
+	if (rc == 0)
+		rc = add_named_owner(page, key->workspace, key->user, key->team, owner.name);
+	if (rc < 0 || !owner.key_id)
 		return rc;
-	rc = key_owner_name(page->request->settings, json, key, name);
-	return rc < 0 ? rc : set_label(page, &seen->name, name);
+	of_token =
+		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, slice_of_string(owner.key_id));
+	if (!of_token || strcmp(of_token->workspace, key->workspace) == 0)
+		return 0;
+	return add_named_owner(page, of_token->workspace, key->user, of_token->team, owner.name);
 }
 
 /* An admin who has been shown a key's secret can be offboarded, although they have never called a model. */
 static int add_admin(struct people_page *page, const struct key_settings *key)
 {
 	const struct tenant_meta *meta = &container_of(key, struct tenant, item.key)->meta;
-	struct person_seen *seen = NULL;
-	int rc = meta->maker ? add_owner(page, key->workspace, meta->maker, key->team, &seen) : 0;
 
-	return rc < 0 || !seen || seen->name || !meta->maker_name ? rc : set_label(page, &seen->name, meta->maker_name);
+	return meta->maker ? add_named_owner(page, key->workspace, meta->maker, key->team, meta->maker_name) : 0;
 }
 
 static int add_admins(struct people_page *page)

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
-import { chat } from "../support/harness.mjs";
+import { MASTER_KEY, chat, run } from "../support/harness.mjs";
 import { keyRule, openCompany, signIn } from "../support/company_world.mjs";
 
 const create = (world, token, team) => ask(world, token, "POST", "/v1/me/keys", { name: "laptop", team });
@@ -38,6 +38,26 @@ const tests = {
     for (const team of ["lab", "mobile", "nowhere", "", "web\0", 1, ["web"]])
       assert.equal(outcome(await create(world, token, team)), "400 invalid_value", JSON.stringify(team));
     assert.deepEqual((await must(ask(world, token, "GET", "/v1/me/keys"))).data, []);
+  },
+
+  async "offboarding also stops the token of somebody whose only key is of another workspace"(world) {
+    const token = await signIn(world, "leaver", ["web", "lab"]),
+      { secret } = await must(create(world, token, "lab"));
+    const limited = await must(
+      admin(world, "POST", "/admin/tokens", { name: "t", role: "admin", workspaces: ["research"] }),
+    );
+    const { data } = await must(ask(world, limited.secret, "GET", "/admin/people?search=leaver"));
+    assert.deepEqual(
+      data.map(({ workspace }) => workspace),
+      ["research"],
+    );
+    const env = { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY };
+    const { code, stderr } = await run(`${world.build}/tollgate`, ["people", "offboard", "leaver", "--yes"], env);
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(
+      [outcome(await use(world, secret)), outcome(await create(world, token))],
+      ["401 invalid_api_key", "403 user_disabled"],
+    );
   },
 
   async "a key stops when no rule gives its team, and no choice passes by a first rule without keys"(world) {
