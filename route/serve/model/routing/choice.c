@@ -194,12 +194,12 @@ static bool may_use_share(const struct model_call *call, const struct rule_setti
 }
 
 /*
- * A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. `monthly_spend_pct`
+ * The shape takes a reading of all messages, which only a rule that asks for it is worth. `monthly_spend_pct`
  * counts the cost of calls that have ended, and no reservations.
  */
 static void apply_rules(struct model_call *call)
 {
-	uint64_t shape = call->inputs.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
+	uint64_t shape = rules_need(call, rules_need_shape) ? recall_shape(call) : 0;
 	const struct rule_facts inputs = {.model = call->model_name,
 		.region = slice_of_string(call->request->settings->region),
 		.input_tokens = payload_tokens_by_size(&call->payload),
