@@ -273,7 +273,10 @@ void cluster_calls_abort(struct cluster *cluster, uint64_t node)
 			cluster_connection_close(&outbound->connection);
 }
 
-/* A handshake reads the first key twice, so one that is under way may fail. Its calls move to a new connection. */
+/*
+ * When the list of keys changes, connections finish their calls and are reopened. A handshake reads the first key
+ * twice, so one that is under way may fail. Its calls move to a new connection.
+ */
 void cluster_calls_reconnect(struct cluster *cluster)
 {
 	uint64_t last_id = cluster->outbound_count;

@@ -76,6 +76,7 @@ struct slice sum_row_name(const struct sum_row *row, unsigned place)
 	return name;
 }
 
+/* If the nodes know different names of a person, the sum has the last in byte order. */
 void sum_row_add(struct sum_row *sum, const struct sum_row *row)
 {
 	sum->present |= row->present;

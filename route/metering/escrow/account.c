@@ -1,4 +1,9 @@
-/* An account and its records: see account.h. */
+/*
+ * An account and its records: see account.h.
+ *
+ * Two processes on copies of one data directory can each spend that node's rights, until they notice each other and
+ * raise `clone`. Two copies of a home can also each spend all that was not lent.
+ */
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/internal.h"
 

@@ -176,7 +176,10 @@ static void add_callers_headers(const struct proxy_call *call, struct text *text
 	}
 }
 
-/* The scheme and the host that the client asked for. Only a trusted proxy may name others. */
+/*
+ * The scheme and the host that the client asked for. Only a trusted proxy may name others. Without one, the scheme is
+ * http if another node has forwarded the request.
+ */
 static void add_forwarded(const struct request *request, struct text *text)
 {
 	const struct strings *proxies = &request->settings->http.trusted_proxies;

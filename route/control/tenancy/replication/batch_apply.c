@@ -2,6 +2,7 @@
  * Turns other nodes' objects into rows and a configuration. Each is one step in memory, and all share one write and one
  * message to each shard. A row is stored only if it parses as it would at startup, so no object can break startup. A
  * row's references are not checked: as after a reload, the higher modules cope with whatever is missing.
+ * An object whose change is unreadable, as at an older node, stays as it was, except that a key is disabled.
  */
 #include "route/control/tenancy/replication/batch.h"
 
