@@ -234,6 +234,7 @@ static bool takes_admin_keys(const struct request *request)
 	return request->on_admin_listener || !request->settings->admin.has_address;
 }
 
+/* Scrapes take turns with calls on a busy shard, so a flood of them can prolong a drain, up to drain_timeout_ms. */
 static void page_metrics(struct request *request)
 {
 	const struct telemetry_settings *telemetry = &request->settings->telemetry;

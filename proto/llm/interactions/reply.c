@@ -109,7 +109,7 @@ static void write_usage(const struct json_parser *p, json_ref usage, struct text
 	text_char(t, '}');
 }
 
-/* A call with broken arguments is left out, so the client must not take the rest for all. */
+/* A call whose arguments are no JSON object is left out, and the status `incomplete` tells the client of that. */
 static struct slice status_of(const struct json_parser *p, json_ref response)
 {
 	struct slice status = chat_member_text(p, response, SLICE("status"));

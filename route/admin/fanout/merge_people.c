@@ -21,6 +21,7 @@ static void send_page(void *user)
 
 	if (fanout->request->gone)
 		return;
+	/* A person whom no answering node knows may be known to a missing one, so that is 503 and not 404. */
 	if (page->result == -ENOENT && fanout_lacks_member(fanout)) {
 		fanout_refuse_unanswered(fanout);
 	} else if (page->result < 0) {

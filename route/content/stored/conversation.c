@@ -127,6 +127,7 @@ static enum stored_progress take_background(
 		return stored_refuse(refusal, api_error_no_memory());
 	json_edits_init(&edits);
 	json_remove(&edits, scope->json, 0, member);
+	/* The provider runs nothing in the background, so `background_options` is dropped too. */
 	if (options != JSON_NONE)
 		json_remove(&edits, scope->json, 0, options);
 	set_member(scope->json, 0, SLICE("stream"), SLICE("\"stream\":true"), &edits);

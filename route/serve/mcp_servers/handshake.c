@@ -201,6 +201,7 @@ static bool may_take_older(const struct mcp_exchange *exchange)
 	       slice_contains(text_slice(&exchange->transfer.document), SLICE("ersion"));
 }
 
+/* After 400, 404 or 405 the last way is the older transport, whose `endpoint` must have the server's origin. */
 static void initialize_refused(struct mcp_exchange *exchange, const struct mcp_message *response)
 {
 	unsigned status = exchange->transfer.status;

@@ -64,6 +64,7 @@ void headers_add_model(const struct model_call *call, struct text *headers)
 
 	if (cap_tokens)
 		header_add_number(headers, SLICE("X-Gateway-Output-Cap: "), cap_tokens);
+	/* A Codex that pays with its own credential gets the provider's x-codex-* headers in place of these. */
 	if (call->payload.api == API_RESPONSES && slice_starts_with_nocase(call->base.receipt.agent, SLICE("codex")) &&
 		!call_is_paid_by_caller(call))
 		own_budget_add_codex_headers(&call->base, headers);
