@@ -148,7 +148,9 @@ static __attribute__((noinline)) bool admit_web_page(struct request *request)
 
 	if (!lists_origin(&request->settings->http.allowed_origins, request_header(request, SLICE("origin"))))
 		return false;
-	route = service_find_route(HTTP_GET, head->path).route; /* outside /admin, all others have this method */
+	route = service_find_route(HTTP_GET, head->path).route;
+	if (!route) /* Outside /admin, all other paths have one of these two methods. */
+		route = service_find_route(HTTP_POST, head->path).route;
 	request->identifying.from_allowed_page = !is_admin_path(head->path) && (!route || route->access == ACCESS_KEY);
 	if (!request->identifying.from_allowed_page || head->method != HTTP_OPTIONS ||
 		!request_header(request, SLICE("access-control-request-method")).data)
