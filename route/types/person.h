@@ -82,12 +82,12 @@ struct person_terms {
 	struct budget_settings budget; /* Its windows are in the time zone of the workspace's users.budget. */
 	struct limit_settings limits;
 	enum person_source budget_source,
-		limits_source;   /* the first that gives any; SOURCE_NONE: nothing limits them */
+		limits_source; /* the first that gives any; SOURCE_NONE: nothing limits them */
 	/* The budgets whose `models` apply, or NULL. budget.models is empty until people_list_models() has merged them.
 	 */
 	const struct budget_settings *with_models[SOURCE_NONE];
 	unsigned model_entry_count; /* in all of those */
-	bool has_budget_in_team; /* A team's admin may have chosen a part of the budget. */
+	bool has_budget_in_team;    /* A team's admin may have chosen a part of the budget. */
 	uint8_t amount_sources[PERSON_AMOUNTS], limit_sources[PERSON_LIMITS]; /* of each field that limits them */
 };
 

@@ -83,17 +83,17 @@ struct uncached_limit {
 };
 
 struct call_limits {
-	bool admitting;                  /* it waits in call_admit() */
-	bool may_be_repeated;            /* something is stored under its Idempotency-Key */
-	bool asked;                      /* the call has come as far as its limits */
-	bool only_counted;               /* the call is refused already, and passes its limits to count as a request */
-	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
-	bool is_undecided;               /* it was interrupted while an owner shard may be writing an answer */
-	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
+	bool admitting;        /* it waits in call_admit() */
+	bool may_be_repeated;  /* something is stored under its Idempotency-Key */
+	bool asked;            /* the call has come as far as its limits */
+	bool only_counted;     /* the call is refused already, and passes its limits to count as a request */
+	bool overrun_expected; /* a cost above the reservation is no reason for a warning */
+	bool is_undecided;     /* it was interrupted while an owner shard may be writing an answer */
+	const char *advice;    /* how a client gets past a budget; NULL: "Send less" */
 	const struct model_settings *first_model; /* of its first price, if it has bounds by model; else NULL */
-	call_step_function *after_trial; /* of call_try_admission() */
-	call_step_function *after_look;  /* of call_admit_unless_repeated() */
-	struct quota_claim *key_claim;   /* NULL: the cluster was not asked */
+	call_step_function *after_trial;          /* of call_try_admission() */
+	call_step_function *after_look;           /* of call_admit_unless_repeated() */
+	struct quota_claim *key_claim;            /* NULL: the cluster was not asked */
 	struct limit_request *address;   /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */
 	struct limit_request *admission; /* of a rare_limit; NULL: call_admit() has not asked */
 	struct uncached_limit *uncached; /* NULL: `key` has all limits of its subject */

@@ -9,7 +9,7 @@ struct person_terms request_user_terms(const struct request *request, struct sli
 /* people_list_models() in the request's memory, for terms that have some. False: out of memory. */
 bool request_list_models(struct request *request, struct person_terms *terms);
 bool call_user_scope(const struct call *call, struct budget_scope *scope); /* false: the call has no user with meters */
-const char *call_user_name(const struct call *call); /* the call has a user with meters */
+const char *call_user_name(const struct call *call);                       /* the call has a user with meters */
 /* Likewise. Whether a team's key merely claims the name of somebody who signs in outside that team. */
 bool call_names_outsider(const struct call *call);
 bool call_user_has_budget(const struct call *call); /* false also if the call has no user */

@@ -110,7 +110,7 @@ struct worker {
 	struct worker_metrics metrics;
 	_Atomic uint64_t awaited_ns, awaited_bytes; /* of its latest wait for memory that asked in vain: room.h */
 	size_t half_read_bytes;                     /* of its bodies that wait for memory */
-	struct pace pace; /* of all that callers make the shard do */
+	struct pace pace;                           /* of all that callers make the shard do */
 };
 
 #endif

@@ -8,10 +8,10 @@
 #include "tools/tollgate/reconcile/report_forms.h"
 
 struct reconcile_account {
-	const char *provider; /* its name at the gateway */
+	const char *provider;           /* its name at the gateway */
 	const char *credential;         /* NULL: all of the provider's */
 	const struct bill_layout *bill; /* NULL: the provider's reports are read, with the members below */
-	const char *part;     /* the provider's project or workspace; NULL: the whole organisation */
+	const char *part;               /* the provider's project or workspace; NULL: the whole organisation */
 	const struct report_form *form;
 	const char *base_url;
 	const struct http_proxy *proxy; /* may be NULL */

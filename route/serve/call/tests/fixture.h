@@ -50,8 +50,8 @@ struct upstream_twin {
 };
 
 struct store_twin {
-	bool unwritable, syncs; /* set by the test; a store that syncs makes receipts wait */
-	bool lacks_cached;      /* set by the test */
+	bool unwritable, syncs;    /* set by the test; a store that syncs makes receipts wait */
+	bool lacks_cached;         /* set by the test */
 	struct interims *interims; /* set by the test; NULL: none are kept */
 	struct store_ticket *ticket;
 	struct store_sealed *sealed; /* the operation that waits */
