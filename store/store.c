@@ -348,7 +348,10 @@ static struct store_query *query_of(struct letter *letter)
 
 DEFINE_REPLY(on_answered, struct store_query, letter)
 
-/* NULL: the query begins at once. */
+/*
+ * NULL: the query begins at once. Lists, sums, and limited admins' queries of spend or of new receipts each have a
+ * queue, which runs four at once.
+ */
 static struct search_queue *queue_of(const struct store_query *query)
 {
 	if (query->holder_key.data)

@@ -424,7 +424,11 @@ static bool take_terms(struct reset *reset, const char *team_id)
 	return user->terms.budget.nusd[reset->window] >= 0;
 }
 
-/* A person has one count, so the team only says which limit the row shows. False: no budget limits the window. */
+/*
+ * A person has one count, so the team only says which limit the row shows. False: no budget limits the window. If no
+ * team is named, it takes the one in which this node first served the person, or else any budget that limits the
+ * window.
+ */
 static bool find_terms(struct reset *reset)
 {
 	const struct tenant_index *index = reset->request->snapshot->keys;

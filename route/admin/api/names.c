@@ -13,6 +13,7 @@ static bool is_within_bounds(const struct request *request, struct slice id)
 	       bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_CONNECTION, id);
 }
 
+/* Omits deleted objects, and admin tokens that the caller may not list. */
 static void print_names(const struct request *request, struct text *json)
 {
 	struct slice ids = *(const struct slice *)request_handler(request, HANDLER_NAMES_IDS);

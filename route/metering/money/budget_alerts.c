@@ -32,6 +32,10 @@ static unsigned new_marks(int64_t next_alert_nusd[static BUDGET_MARKS], unsigned
 	return reached;
 }
 
+/*
+ * The threshold's alert comes with that of a full budget at the latest. A restart may repeat a threshold's alert that
+ * spend alone did not cause, but not that of a full budget.
+ */
 unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t moment, uint32_t percent,
 	bool refused, const struct budget_account **account)
 {

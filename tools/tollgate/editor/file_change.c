@@ -140,6 +140,10 @@ bool edit_declare_model(struct edit *edit, struct yaml_patch *patch, const struc
 	return true;
 }
 
+/*
+ * A wildcard's model gets a copy of the wildcard's entry, with the context_window that the provider lists. That is
+ * refused with cannot_edit if `auto` would then consider a model without a quality.
+ */
 static bool declare_model(struct job *job, struct text *undo)
 {
 	const struct model_settings *model =

@@ -168,6 +168,7 @@ static void add_message(struct walk *walk, json_ref message, struct prompt_outli
 	enum speaker speaker = speaker_of(walk, message);
 	uint32_t *start = &outline->starts[outline->message_count];
 
+	/* Leading system and developer messages count as the system prompt, and Codex's additional_tools as tools. */
 	if (speaker == SPEAKER_SYSTEM && !outline->message_count) {
 		uint64_t *part =
 			chat_is_type(walk->json, message, "additional_tools") ? &outline->tools : &outline->system;
