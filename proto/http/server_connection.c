@@ -480,7 +480,10 @@ static bool sweep_strangers(struct http_server *server)
 
 enum descriptor_room { DESCRIPTORS_FREE, DESCRIPTORS_SHORT, DESCRIPTORS_OUT };
 
-/* Below the store's reserve, as many again are left for upstreams. Half of those may serve to tell a client so. */
+/*
+ * Below the store's reserve, as many again are left for upstreams. Half of those may serve to tell a client so. Before
+ * that, idle connections that have made no call are closed.
+ */
 static enum descriptor_room find_descriptor_room(struct http_server *server, int socket)
 {
 	const int limit = ring_descriptor_limit(server->shard->ring), reserved = descriptors_reserved(limit);

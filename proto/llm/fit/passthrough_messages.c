@@ -168,7 +168,10 @@ static struct slice map_agent_member(struct passthrough *passthrough, json_ref m
 	return fit_key_is(passthrough, member, "content") ? fit_map(passthrough, member, map_agent_part) : FIT_SAME;
 }
 
-/* Its text says who sent it. A user's message has no place for a part that the provider encrypted. */
+/*
+ * Its text says who sent it. A user's message has no place for a part that the provider encrypted. Codex's item becomes
+ * a user message for Bedrock's Mantle, and X-Gateway-Dropped has `agent_message`.
+ */
 static struct slice map_agent_message(struct passthrough *passthrough, json_ref item)
 {
 	const struct json_parser *p = passthrough->p;

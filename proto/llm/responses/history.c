@@ -208,7 +208,10 @@ bool responses_outlasts_summary(const struct json_parser *p, json_ref item)
 	return role.size && !slice_equal(role, SLICE("assistant"));
 }
 
-/* The trigger is spent, whether it gave a summary or not. */
+/*
+ * The trigger is spent, whether it gave a summary or not. A summary replaces the model's turns and the tool results in
+ * the stored conversation.
+ */
 static void add_compacted_input(const struct json_parser *p, json_ref input, bool summarised, struct text *items)
 {
 	for (json_ref v = json_first(p, input); v != JSON_NONE; v = json_next(p, v)) {

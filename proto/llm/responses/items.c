@@ -149,7 +149,10 @@ static int read_agent_message(struct chat_reading *r, json_ref item)
 	return message ? read_content(r, &message->parts, json_member(r->p, item, SLICE("content"))) : r->chat->err;
 }
 
-/* Codex changes the effort by an item, which keeps OpenAI's prompt cache. */
+/*
+ * Codex changes the effort by an item, which keeps OpenAI's prompt cache. An update of tools or text cannot be
+ * translated.
+ */
 static int read_configuration(struct chat_reading *r, json_ref item)
 {
 	struct slice effort = chat_member_text(r->p, json_member(r->p, item, SLICE("reasoning")), SLICE("effort"));

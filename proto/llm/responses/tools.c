@@ -21,6 +21,10 @@ int responses_read_origin(
 	return chat_read_origin(r, form, slice_equal(group, SLICE("functions")) ? SLICE_NONE : group, origin);
 }
 
+/*
+ * A tool_search that the client executes becomes a function of that name. The tools of its tool_search_output, like
+ * those of additional_tools, are offered from then on.
+ */
 static int read_search(struct chat_reading *r, json_ref value)
 {
 	int err = chat_read_named_tool(r, value, RESPONSES_SEARCH_TOOL, SLICE("parameters"));

@@ -148,6 +148,7 @@ static void add_line(struct request *request, struct text *lines, struct slice n
 	text_append(lines, name, ": ", value, "\r\n");
 }
 
+/* The credential goes on in the header that it came in, even in a translated request, with chatgpt-account-id. */
 struct slice own_credential_read(struct request *request, const struct deployment_option *option)
 {
 	struct slice gateway_key = key_presented_apart(&request->http->head);

@@ -25,6 +25,7 @@ static void print_texts(struct text *json, const struct chat_part *whole, size_t
 	const struct chat_part *part = whole->kind == CHAT_TOOL_RESULT ? whole->content.first : whole;
 
 	text_char(json, '"');
+	/* An inline image or file has an empty `uri`. */
 	for (; part; part = part == whole ? NULL : part->next) {
 		struct slice text = part->url.data ? part->url : chat_unescaped(part->text, part->escaped);
 
