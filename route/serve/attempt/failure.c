@@ -126,6 +126,7 @@ struct api_error failure_error(const struct failure *failure)
 	return error;
 }
 
+/* False for a request that was corrected after a rejection: that goes to the same deployment without a pause. */
 bool failure_may_pass(const struct failure *failure)
 {
 	if (failure->retry_after_s || failure->too_large || failure->try_same_again || failure->forbids_repeat)
