@@ -33,7 +33,7 @@ const NOT_WALKED = [
   [/^\/v1\/(files|batches|messages\/batches)/, "has tests of its own below"],
   [/^\/v1\/conversations/, "is stored here, and leaves as a part of a request for a response"],
   [/^\/(api|mcp)\//, "is a project's"],
-  [/^\/v1\/me\/keys$/, "makes a key here, and sends nothing on"],
+  [/^\/(v1\/me\/(keys$|device-codes\/)|oauth\/)/, "makes or ends a key here, and sends nothing on"],
   [/^\/(openai|v1beta|v1\/models|v1\/publishers|v1\/projects|v1beta1)\//, "is another path of a route that is walked"],
 ];
 

@@ -27,10 +27,8 @@ const ROUTING = {
   allowed_providers: ["goes"],
   blocked_providers: ["goes"],
 };
-const OVERRIDES = {
-  ...Object.fromEntries(Object.entries(ROUTING).map(([name, value]) => [`routing.${name}`, value])),
-  "cache.semantic.embedding_model": "lost",
-};
+const OWN_ROUTING = Object.fromEntries(Object.entries(ROUTING).map(([name, value]) => [`routing.${name}`, value]));
+const OVERRIDES = { ...OWN_ROUTING, "cache.semantic.embedding_model": "lost" };
 // By the schema of each stored object: its fields that name a provider, a model or a team, with a value that will be dead.
 const REFERENCES = {
   Key: { team: "leaving", ...OVERRIDES },
@@ -44,7 +42,7 @@ const REFERENCES = {
   },
   Routing: ROUTING,
   Cache: { "semantic.embedding_model": "lost" },
-  Team: {},
+  Team: OWN_ROUTING,
   Token: {},
   PersonalKey: {},
   Person: {},
@@ -83,6 +81,7 @@ async function store(world, schema, field, value) {
   const bodies = {
     Key: { name: id, ...body },
     Workspace: { id, ...body },
+    Team: { id, ...body },
     Connection: { name: id, api_key: "own", ...body },
     Project: {
       id,
