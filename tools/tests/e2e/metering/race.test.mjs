@@ -160,7 +160,9 @@ const crash = {
       const interrupted = (await receiptsOf(world, "survivor")).filter(isInterrupted);
       assert.ok(asked <= receipts.length + interrupted.length, "each call at the provider has a receipt");
       assert.equal(nusd(spent.total.spend_usd), total(receipts) + total(interrupted));
-      assert.ok(total(receipts) + total(interrupted) + lost <= CRASH_NUSD);
+      // An interrupted call's cost comes off its reservation in whole micro-USD, rounded down.
+      const roundedOff = interrupted.reduce((sum, { cost }) => sum + (nusd(cost.total_usd) % 1000), 0);
+      assert.ok(total(receipts) + total(interrupted) + lost - roundedOff <= CRASH_NUSD);
     },
 
     async "what is unaccounted stays so over a start that lost nothing"(world) {
