@@ -53,6 +53,7 @@ const OVERRIDES = {
   cache: [{ cache_enabled: true }, { ttl_seconds: 500 }],
 };
 const ADDED = ["budget", "limits", "retention"]; // A key's apply besides its workspace's.
+const BY_NAME = ["tags"]; // access/team_policy shows that a team's and a key's are merged by name.
 
 const tests = {
   async "the walks have every field of a person, and every map that a key shares with its workspace"(world) {
@@ -65,7 +66,7 @@ const tests = {
       ["teams", "workspaces"].map((list) => must(admin(world, "GET", `/admin/${list}/${id}`))),
     );
     const shared = Object.keys(key).filter((name) => isMap(workspace[name]) || isMap(team[name]));
-    assert.deepEqual(shared.sort(), [...Object.keys(OVERRIDES), ...ADDED].sort());
+    assert.deepEqual(shared.sort(), [...Object.keys(OVERRIDES), ...ADDED, ...BY_NAME].sort());
   },
 
   async "each field of a person is set, lifted and given back alone, at each level"(world) {

@@ -29,7 +29,8 @@ export const VARIABLES = dashboard.templating.list
 export async function fullPage(world) {
   issue(world.folder, "server");
   const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${world.folder}/server.pem, key: ${world.folder}/server.key } }`;
-  const features = `receipt_sinks: { far: { url: "http://127.0.0.1:${await freePort()}/" } }
+  const features = `workspaces: [{ id: default, budget: { monthly_usd: 100 } }]
+receipt_sinks: { far: { url: "http://127.0.0.1:${await freePort()}/" } }
 cluster: { enabled: true, bind: "127.0.0.1:${await freePort()}", keys: ["${Buffer.alloc(32, 7).toString("base64")}"] }`;
   const renewing =
     "providers:\n  - { name: filed, kind: openai_compatible, base_url: 'http://127.0.0.1:1/v1', credentials: [{ api_key_file: /nonexistent }] }\n";
