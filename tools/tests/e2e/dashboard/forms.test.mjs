@@ -181,7 +181,8 @@ const tests = {
     await tab.page.reload();
     for (const text of ["On, by externalId", "SCIM cannot offboard 1 of those"]) await tab.sees(text);
     const shown = [await admin(world, "GET", "config"), await admin(world, "GET", "audit"), await tab.page.content()];
-    assert.doesNotMatch(JSON.stringify(shown) + fs.readFileSync(shown[0].path, "utf8"), /scim-token/);
+    const printed = JSON.stringify(shown, (_, value) => (typeof value === "bigint" ? `${value}` : value));
+    assert.doesNotMatch(printed + fs.readFileSync(shown[0].path, "utf8"), /scim-token/);
     await tab.click("SCIM");
     await tab.submit({ "Turn SCIM off, which lifts its blocks": true }, "Save");
     assert.equal(await scim(second), 401);

@@ -96,9 +96,14 @@ const tests = {
       await must(admin(world, "PATCH", "/admin/projects/p/endpoints/e0", { model: MODELS[0] }));
       const stored = await must(admin(world, "GET", "/admin/projects/p"));
       assert.deepEqual(stored.endpoints[0].output_schema, schema);
-      for (const program of [shared.release, shared.build]) {
+      // The release does not show the conditions that it lacks.
+      const released = JSON.parse(JSON.stringify(stored).replaceAll(/"(percent|team)":null,/g, ""));
+      for (const [program, expected] of [
+        [shared.release, released],
+        [shared.build, stored],
+      ]) {
         await world.runAs(program);
-        assert.deepEqual(await must(admin(world, "GET", "/admin/projects/p")), stored);
+        assert.deepEqual(await must(admin(world, "GET", "/admin/projects/p")), expected);
       }
     }),
 
