@@ -193,7 +193,7 @@ static void admin_forget_accounts(struct request *request)
 
 static void go_on_with_leavers(struct forgetting *forgetting)
 {
-	while (!forgetting->user.size || !find_next_server(forgetting)) {
+	while (!CONFIG(MCP_GATEWAY) || !forgetting->user.size || !find_next_server(forgetting)) {
 		const struct trie_entry *next = trie_after(forgetting->people, forgetting->user);
 
 		forgetting->user = next ? arena_copy(&forgetting->request->arena, next->name) : SLICE_NONE;
