@@ -168,7 +168,7 @@ static void lay_budget(struct person_terms *terms, enum person_source source, co
 		if (PERSON_AMOUNT(over, i) < 0 && !(over->unlimited >> i & 1))
 			continue;
 		PERSON_AMOUNT(&terms->budget, i) = PERSON_AMOUNT(over, i);
-		terms->amount_sources[i] = source;
+		terms->amount_sources[i] = (uint8_t)source;
 	}
 	if (over->unbounded_reserve_nusd >= 0)
 		terms->budget.unbounded_reserve_nusd = over->unbounded_reserve_nusd;
@@ -191,7 +191,7 @@ static void lay_limits(struct person_terms *terms, enum person_source source, co
 		if (!PERSON_LIMIT(over, i) && !(over->unlimited >> i & 1))
 			continue;
 		PERSON_LIMIT(&terms->limits, i) = PERSON_LIMIT(over, i);
-		terms->limit_sources[i] = source;
+		terms->limit_sources[i] = (uint8_t)source;
 	}
 	if (over->rpm || over->rph || over->rpd)
 		terms->limits.smooth = over->smooth;

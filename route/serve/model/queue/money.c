@@ -120,7 +120,7 @@ static void note_wait(struct model_call *call, const struct candidate *candidate
 
 static struct lone_waits *lone_waits_of(const struct model_call *call)
 {
-	return CONFIG(CLUSTER) ? call->request->worker->services->lone_waits : NULL;
+	return CONFIG(CLUSTER) ? CONFIG(CLUSTER) ? call->request->worker->services->lone_waits : NULL : NULL;
 }
 
 /* Returns the name that all nodes have for a budget or balance, or for the call's run if `scope` is NULL. */
