@@ -120,7 +120,7 @@ static void note_wait(struct model_call *call, const struct candidate *candidate
 
 static struct lone_waits *lone_waits_of(const struct model_call *call)
 {
-	return CONFIG(CLUSTER) ? CONFIG(CLUSTER) ? call->request->worker->services->lone_waits : NULL : NULL;
+	return call->request->worker->services->lone_waits;
 }
 
 /* Returns the name that all nodes have for a budget or balance, or for the call's run if `scope` is NULL. */
@@ -137,9 +137,10 @@ static bool is_wanted_elsewhere(const struct model_call *call, unsigned place, u
 	const struct limit_request *key = &call->base.limits.key;
 	bool is_run = place == key->subject->budget_count + key->ask.hosted;
 
-	return lone_waits_of(call) && lone_waits_hold_back(lone_waits_of(call),
-					      account_in_cluster(call, is_run ? NULL : &key->subject->budgets[place]),
-					      before_ns, request_now_ns(call->request));
+	return CONFIG(CLUSTER) && lone_waits_of(call) &&
+	       lone_waits_hold_back(lone_waits_of(call),
+		       account_in_cluster(call, is_run ? NULL : &key->subject->budgets[place]), before_ns,
+		       request_now_ns(call->request));
 }
 
 bool money_is_awaited(const struct model_call *call)
@@ -157,7 +158,7 @@ bool money_is_awaited(const struct model_call *call)
 /* Asks the other nodes to hold back their later calls. False: not all of them do. */
 static bool tell_other_nodes(struct model_call *call, const struct budget_scope *scope)
 {
-	if (!lone_waits_of(call))
+	if (!CONFIG(CLUSTER) || !lone_waits_of(call))
 		return true;
 	call->wait->money.lone_account = account_in_cluster(call, scope);
 	return lone_waits_tell(lone_waits_of(call), call->wait->money.lone_account, call->request->received_ns,
@@ -166,7 +167,7 @@ static bool tell_other_nodes(struct model_call *call, const struct budget_scope 
 
 void money_end_wait(struct model_call *call)
 {
-	if (lone_waits_of(call) && call->wait->money.lone_account)
+	if (CONFIG(CLUSTER) && lone_waits_of(call) && call->wait->money.lone_account)
 		lone_waits_end(lone_waits_of(call), call->wait->money.lone_account, call->request->worker->shard);
 	call->wait->money.lone_account = 0;
 }
@@ -245,8 +246,8 @@ enum call_step money_keep_behind(struct model_call *call)
 	uint64_t lines[MONEY_LINES];
 	unsigned count = 0;
 
-	if (!call_busy_queue(call) &&
-		!(lone_waits_of(call) && lone_waits_exist(lone_waits_of(call), request_now_ns(call->request))))
+	if (!call_busy_queue(call) && !(CONFIG(CLUSTER) && lone_waits_of(call) &&
+					      lone_waits_exist(lone_waits_of(call), request_now_ns(call->request))))
 		return CALL_NEXT;
 	if (call->base.limits.key.ask.nusd && call_may_queue_for_money(call) && fits_when_idle(call, INT64_MAX))
 		count = money_lines(call, lines);
