@@ -22,7 +22,7 @@ HISTORIES = [
     ("repeated questions hold, with the cache on", 2 * BILLION, (8, 20, 80, 20)),
     ("a hostile tenant hurts no other, and pays", 3 * BILLION, (4, 28, 48, 8)),
     # Only a run of 32 seeds or more checks that each kind was served and has failed.
-    ("all kinds of call hold", 4 * BILLION, (4, 36, 200, 12)),
+    ("all kinds of call hold", 4 * BILLION, (4, 100, 200, 12)),
     ("the providers' bill stays within budgets and balances", 5 * BILLION, (4, 16, 200, 16)),
     ("it does with conversations that are edited and shared", 6 * BILLION, (4, 12, 100, 8)),
     ("all that holds if calls wait, and keys get tokens by their weights", 7 * BILLION, (2, 26, 100, 12)),
@@ -40,7 +40,7 @@ FOCUSED = [
     ("receipts outlive power cuts", 16, 16),
     ("credentials run out", 17, 8),
     ("streams fail as a keep-alive comes due", 18, 8),
-    ("hedged attempts are outrun", 19, 8),
+    ("hedged attempts are outrun", 19, 24),
     ("slow readers leave", 20, 12),
     ("providers fail over TLS", 21, 16),
     ("clients leave before the response", 22, 8),
