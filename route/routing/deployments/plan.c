@@ -454,20 +454,6 @@ static bool ranks_alike(const struct plan_request *r, const struct candidate *a,
 	       (!ranks || ranks[a->deployment->provider] == ranks[b->deployment->provider]);
 }
 
-void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credential)
-{
-	struct candidate *candidates = plan->candidates;
-
-	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++)
-		if (candidates[i].option->of->credential->number == credential) {
-			uint64_t name = plan_fact_name(candidates[i].option);
-
-			INPUTS_NOTE(r->facts, INPUT_STAYED, &name);
-			move_up(candidates, i, 0);
-			return;
-		}
-}
-
 static double hash_rank(const struct deployment_option *option, uint64_t conversation)
 {
 	const char *name = option->of->name;
@@ -485,13 +471,22 @@ bool plan_hash_prefers(struct deployment_options span, const struct deployment_o
 	return true;
 }
 
-void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t conversation)
+/* Each of these picks one of `count` candidates that only the balance has ordered, or none: `count`. */
+static unsigned pick_credential(const struct candidate *candidates, unsigned count, uint32_t credential)
 {
-	struct candidate *candidates = plan->candidates;
+	unsigned i = 0;
+
+	while (i < count && candidates[i].option->of->credential->number != credential)
+		i++;
+	return i;
+}
+
+static unsigned pick_by_hash(const struct candidate *candidates, unsigned count, uint64_t conversation)
+{
 	unsigned best = 0;
 	double best_rank = 0;
 
-	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++) {
+	for (unsigned i = 0; i < count; i++) {
 		double rank = hash_rank(candidates[i].option, conversation);
 
 		if (rank > best_rank) {
@@ -499,8 +494,60 @@ void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t
 			best_rank = rank;
 		}
 	}
-	move_up(candidates, best, 0);
-	plan_stay(plan, r, candidates[0].option->of->credential->number); /* which notes the fact */
+	return best;
+}
+
+static unsigned pick_recalled(const struct candidate *candidates, unsigned count, const struct replay_inputs *facts)
+{
+	uint64_t name;
+
+	for (size_t at = 0; INPUTS_NEXT(facts, INPUT_STAYED, &name, &at);)
+		for (unsigned i = 0; i < count; i++)
+			if (plan_fact_name(candidates[i].option) == name)
+				return i;
+	return count;
+}
+
+/*
+ * A fallback may serve a conversation for weeks, as when the first model's budget is spent, so every model's candidates
+ * are ordered. A fallback that lacks the credential goes by the hash, and so does every model if `credential` is 0.
+ */
+static void stay(struct plan *plan, const struct plan_request *r, uint32_t credential, uint64_t conversation)
+{
+	const struct candidate *end = plan->candidates + plan->candidate_count;
+
+	for (struct candidate *first = plan->candidates; first < end; first++) {
+		const bool is_fallback = first > plan->candidates;
+		unsigned count = 1, picked;
+		uint64_t name;
+
+		if ((is_fallback && first->model == first[-1].model) || first->option->filled_first)
+			continue;
+		while (first + count < end && ranks_alike(r, first, first + count))
+			count++;
+		if (is_fallback && count == 1)
+			continue;
+		picked = r->facts->replayed ? pick_recalled(first, count, r->facts)
+					    : pick_credential(first, count, credential);
+		if (picked == count && !r->facts->replayed && (is_fallback || !credential))
+			picked = pick_by_hash(first, count, conversation);
+		if (picked == count)
+			continue;
+		move_up(first, picked, 0);
+		name = plan_fact_name(first->option);
+		INPUTS_NOTE(r->facts, INPUT_STAYED, &name);
+	}
+}
+
+void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credential)
+{
+	if (credential || r->facts->replayed)
+		stay(plan, r, credential, plan->conversation);
+}
+
+void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t conversation)
+{
+	stay(plan, r, 0, conversation);
 }
 
 void plan_skip_awaited(struct plan *plan, const struct plan_request *r)

@@ -113,7 +113,7 @@ bool plan_is_out_of_rotation(const struct plan_request *request, unsigned model)
 /* Appends one option, if it can serve. */
 void plan_option(struct plan *plan, const struct plan_request *request, const struct deployment_option *option);
 
-/* Of the first model's candidates, the one at this credential goes first, unless more than balance put it behind. */
+/* Of each model's candidates, the one at this credential goes first, unless more than balance put it behind. */
 void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);
 /* The same without a memory, so that all nodes of a cluster choose alike. */
 void plan_stay_by_hash(struct plan *plan, const struct plan_request *request, uint64_t conversation);

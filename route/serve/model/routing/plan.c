@@ -441,15 +441,20 @@ static bool is_sticky(const struct payload *payload)
 	return sticky_is_needed(payload->json, payload_messages(payload));
 }
 
-static void stay_as_recalled(struct model_call *call, const struct plan_request *wanted)
+/* Whether some planned model has several options, even if only one of them can serve now. */
+static bool has_choice_of_credential(const struct plan *plan, const struct plan_request *wanted)
 {
-	uint64_t name;
+	for (const struct candidate *c = plan->candidates; c < plan->candidates + plan->candidate_count; c++) {
+		unsigned model = deployment_view_slot(wanted->view, c->model);
+		struct deployment_options common = deployment_common_options(wanted->view, model),
+					  own = deployment_connection_options(wanted->view, model, wanted->workspace);
 
-	if (!INPUTS_FIRST(&call->inputs, INPUT_STAYED, &name))
-		return;
-	for (unsigned i = 0; i < call->plan.candidate_count; i++)
-		if (plan_fact_name(call->plan.candidates[i].option) == name)
-			plan_stay(&call->plan, wanted, call->plan.candidates[i].option->of->credential->number);
+		if (c > plan->candidates && c->model == c[-1].model)
+			continue;
+		if ((common.end - common.first) + (own.end - own.first) > 1 && !c->option->filled_first)
+			return true;
+	}
+	return false;
 }
 
 /* Under `prompt_cache`, every later turn stays, however short it is. */
@@ -474,17 +479,13 @@ static void stay_with_credential(struct model_call *call, const struct plan_requ
 	const struct deployment_view *view = wanted->view;
 	const struct payload *payload = &call->payload;
 	struct plan *plan = &call->plan;
-	unsigned model = deployment_view_slot(view, plan->candidates[0].model);
-	struct deployment_options common = deployment_common_options(view, model),
-				  own = deployment_connection_options(view, model, wanted->workspace);
 	const struct survey *survey = &call->body.survey;
 	uint32_t credential;
 
-	if ((common.end - common.first) + (own.end - own.first) < 2 || !payload_is_chat(payload) ||
-		plan->candidates[0].option->filled_first || call->shadow)
+	if (!has_choice_of_credential(plan, wanted) || !payload_is_chat(payload) || call->shadow)
 		return;
 	if (call->inputs.replayed) {
-		stay_as_recalled(call, wanted);
+		plan_stay(plan, wanted, 0); /* as it was noted */
 		return;
 	}
 	if (prompt_cache_conversation(call, plan->candidates[0].model)) {
