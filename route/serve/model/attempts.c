@@ -243,6 +243,7 @@ static bool was_given_up(const struct model_call *call, const struct failure *fa
  * The first attempt is counted, and each further one must fit the retry budget, so that the load on providers stays in
  * proportion to what clients send. Retries after a rejected or rate-limited credential are exempt: that credential goes
  * out of use, which already bounds them. So is the fallback after the gateway's own timeout, which the breaker bounds.
+ * A deployment that lacks the model or the quota is not failing: it stays in use, so each call needs another candidate.
  */
 static bool take_retry_budget(struct model_call *call)
 {
@@ -255,6 +256,8 @@ static bool take_retry_budget(struct model_call *call)
 		return true;
 	}
 	if (failure && (failure->kind == FAILURE_CREDENTIAL || failure->kind == FAILURE_RATE_LIMITED))
+		return true;
+	if (failure && (failure->kind == FAILURE_MODEL_GONE || failure->kind == FAILURE_OVER_QUOTA))
 		return true;
 	if (failure && was_given_up(call, failure))
 		return true;

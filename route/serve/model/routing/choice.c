@@ -184,12 +184,17 @@ static uint32_t find_place(struct model_call *call)
 	return rules_place(call->model_name, slice_of(&conversation, sizeof(conversation)));
 }
 
-/* Chance has picked the callers of a share, so it must not refuse those who may not use its model. */
-static bool may_use_share(const struct model_call *call, const struct rule_settings *rule)
+/*
+ * Chance has picked the callers of a share, so it must not refuse those who may not use its model. Nor must it change
+ * who pays: a caller's own credential goes only to the model that they chose.
+ */
+static bool may_use_share(struct model_call *call, const struct rule_settings *rule)
 {
-	const struct model_settings *model =
-		model_index_find(call->request->snapshot->model_index, slice_of_string(rule->use_model));
+	const struct model_index *index = call->request->snapshot->model_index;
+	const struct model_settings *model = model_index_find(index, slice_of_string(rule->use_model));
 
+	if (plan_takes_own_credential(call, model_index_find(index, call->model_name)))
+		return false;
 	return !model || call_may_use(call, model);
 }
 
