@@ -35,7 +35,7 @@ include tools/build/setup/versions.mk tools/build/setup/hardening.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help help-all setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
-	test test-long test-all test-failed check threads sanitized faults sim sim-check sim-compilers run bench bench-quick bench-dashboard bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
+	test test-long test-all test-failed check threads sanitized faults sim sim-check sim-compilers run bench bench-quick bench-breadth bench-dashboard bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions bench-passes docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder soak \
 	arm64 test-arm64 release deb tarball tarball-arm64 image chart npm npm-files test-image test-podman test-packages test-balancer test-engines test-epoll test-sanitizers \
 	gate setup-node-sdks tsan-programs asan-programs asan-unit-tests

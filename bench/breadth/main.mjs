@@ -4,6 +4,7 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { measure } from "./measure.mjs";
 import { openClock, openCounter } from "./meters.mjs";
+import { stage } from "./stage.mjs";
 import { lineOf, tableOf } from "./table.mjs";
 
 const USAGE = "usage: bench/breadth/run BUILD [--seed N] [--scale FACTOR] [--instructions] [--list] [NAME-PART...]";
@@ -60,7 +61,10 @@ async function measureScene(together, isLarge) {
   await world.close();
 }
 
-for (const together of Map.groupBy(rows, (row) => (row.scene.isShared ? row.scene : row)).values())
+// A row of calls has a gateway of its own only for the sake of its memory, and a start under valgrind is slow.
+const isShared = (scene) => scene.isShared || (values.instructions && scene === stage);
+
+for (const together of Map.groupBy(rows, (row) => (isShared(row.scene) ? row.scene : row)).values())
   for (const isLarge of [false, true])
     await measureScene(together, isLarge).catch((error) => together.forEach((row) => fail(row, error)));
 meter.close();

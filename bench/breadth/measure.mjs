@@ -59,6 +59,7 @@ export async function measure(meter, row, world, { size, seed, isLarge }) {
   const floor = row.floor && bind(meter, row.floor, world, input);
   return {
     large: cost,
+    passedBytes: input?.passedBytes,
     floor: floor && (await costOf(meter, floor, await floor.round(1))),
     ...(meter.unit === "ms" && { ...memory, holdMs: await holdOf(operation, cost) }),
   };

@@ -11,7 +11,7 @@ import { completion } from "../../tools/tests/e2e/support/scripted.mjs";
 import { sum } from "./meters.mjs";
 
 export const CHAT = "/v1/chat/completions";
-const KINDS = ["openai", "anthropic", "gemini", "bedrock"];
+const KINDS = ["openai", "anthropic", "gemini", "bedrock", "cohere"];
 const MASKS = { pii_detection_enabled: true, pii_action: "mask" };
 
 // A key's secret is its name.
@@ -42,6 +42,7 @@ function provide(world) {
     const body = Buffer.concat(await request.toArray());
     const given = request.url.startsWith("/quick") ? HELLO : (world.answer ?? HELLO);
     const answer = typeof given === "function" ? given(body) : given;
+    if (answer.encoding) response.setHeader("content-encoding", answer.encoding);
     if (answer.stream) response.writeHead(200, { "content-type": answer.type });
     else response.setHeader("content-type", answer.type);
     response.end(bytesOf(answer));
@@ -80,7 +81,10 @@ function settingsOf(origin, secureOrigin, folder) {
   };
 }
 
-export function stage({ build }) {
+// `extend(settings, world)` may add to both.
+export const stageWith = (extend) => (drawn) => stage(drawn, extend);
+
+export function stage({ build }, extend) {
   return openGateway(build, async (world) => {
     const { folder } = world;
     issue(folder, "localhost");
@@ -95,21 +99,22 @@ export function stage({ build }) {
     world.secure = { port: await freePort(), servername: "localhost", ca: fs.readFileSync(`${folder}/issuer.pem`) };
     const [port, securePort] = servers.map((server) => server.address().port);
     const secureListener = JSON.stringify({ address: `127.0.0.1:${world.secure.port}`, tls: { cert, key } });
-    return (
-      headOf(world).replace("}]", `}, ${secureListener}]`) +
-      yamlOf(settingsOf(`http://127.0.0.1:${port}`, `https://127.0.0.1:${securePort}`, folder))
-    );
+    world.origin = `http://127.0.0.1:${port}`;
+    const settings = settingsOf(world.origin, `https://127.0.0.1:${securePort}`, folder);
+    await extend?.(settings, world);
+    return headOf(world).replace("}]", `}, ${secureListener}]`) + yamlOf(settings);
   });
 }
 
 // Unlike ask(), this keeps only the end of the response, so that a large one does not keep other calls waiting here.
 // It fails unless that end has `expected`, which every API's usage has by default.
-export async function call(world, { path = CHAT, key = "plain", body, answer, headers, expected = /token/i, tls }) {
+export async function call(world, { path = CHAT, key = "plain", expected = /token/i, ...more }) {
+  const { method = "POST", body, answer, headers, tls } = more;
   if (answer) world.answer = answer;
   const request = (tls ? https : http).request({
     host: "127.0.0.1",
     port: world.port,
-    method: "POST",
+    method,
     path,
     headers: { authorization: `Bearer ${key}`, "content-type": "application/json", ...headers },
     ...(tls && { ...world.secure, ...tls }),
@@ -129,6 +134,21 @@ export const ROUTED = {
   run: (world, input) => call(world, { ...input, path: "/api/plain/v1", key: "routed", expected: /$/, tls: undefined }),
 };
 export const UNGUARDED = { name: "without guardrails", run: (world, input) => call(world, { ...input, key: "plain" }) };
+
+// A row of one call, whose options `input(size, random, world)` gives.
+export const row = (name, size, unit, input, more) => ({
+  scene: stage,
+  run: call,
+  floor: ROUTED,
+  name,
+  size,
+  unit,
+  input(world, { size: drawn, random }) {
+    world.answer = undefined;
+    return input(drawn, random, world);
+  },
+  ...more,
+});
 
 // The most processor time that the gateway's `threads` use during one of the calls that are made while `long` lasts.
 export async function longestWait(world, long, short, threads = /./) {

@@ -1,5 +1,6 @@
 // The results as a table, the worst ratio first.
 const GROWTH_MAX = 15, // of instructions, for ten times the input
+  COPIES_MAX = 1.5, // of a response that only passes
   HOLD_MS_MAX = 5;
 
 const figure = (number) => (Number.isFinite(number) ? number.toFixed(number < 1 ? 2 : number < 20 ? 1 : 0) : "");
@@ -21,6 +22,7 @@ const COLUMNS = [
     "--:",
     ({ peakMib, riseMib }) => (peakMib ? `${peakMib.toFixed(0)} (${riseMib.toFixed(0)})` : ""),
   ],
+  ["Copies", "--:", ({ riseMib, passedBytes }) => marked((riseMib * 2 ** 20) / passedBytes, COPIES_MAX)],
   ["Hold, ms", "--:", ({ holdMs }) => marked(holdMs, HOLD_MS_MAX)],
 ];
 

@@ -33,6 +33,27 @@ export const base64 = (random, bytes) =>
     .toString("base64")
     .repeat(bytes / 4096);
 
+export const noise = (random, bytes) => Buffer.alloc(bytes).map(() => random() * 256);
+
+// The options of a call that sends `file` as the field `name` of a form.
+export function formOf(fields, name, filename, file) {
+  const boundary = "boundary-of-the-benchmark-0123456789",
+    head = (named) => `--${boundary}\r\nContent-Disposition: form-data; name=${named}\r\n\r\n`;
+  const texts = Object.entries(fields).map(([field, value]) => `${head(`"${field}"`)}${value}\r\n`);
+  const pieces = [...texts, head(`"${name}"; filename="${filename}"`), file, `\r\n--${boundary}--\r\n`];
+  return {
+    body: Buffer.concat(pieces.map((piece) => Buffer.from(piece))),
+    headers: { "content-type": `multipart/form-data; boundary=${boundary}` },
+  };
+}
+
+export function toolOf(n, random) {
+  const properties = Object.fromEntries(
+    times(8, (k) => [`field_${k}`, { type: "string", description: words(random, 20) }]),
+  );
+  return { name: `tool_${n}`, description: words(random, 60), parameters: { type: "object", properties } };
+}
+
 export const user = (content) => ({ role: "user", content });
 export const chatOf = (model, messages, more) => JSON.stringify({ model, messages, ...more });
 

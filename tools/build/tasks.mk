@@ -219,6 +219,13 @@ bench-lookup:
 	$(Q)$(remake) all
 	$(Q)bench/run $B --scenarios lookup --targets tollgate $(BENCH)
 
+# Each feature and interface against its floor: BENCH='--seed 2 mcp' selects rows.
+bench-breadth:
+	$(Q)tools/build/setup/packages install bench
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) setup-node setup-embedder setup-encoder $B/tollgate $B/mockllm $B/backfill
+	$(Q)bench/breadth/run $B $(BENCH)
+
 # The time until each page of the dashboard shows its data.
 bench-dashboard:
 	$(Q)tools/build/setup/packages install test-long
@@ -339,5 +346,5 @@ lint:
 
 .PHONY: gate tsan-programs asan-programs asan-unit-tests setup setup-libraries setup-node setup-node-sdks setup-python setup-promtool setup-embedder setup-encoder \
 	unit unit-tests list-unit-tests test test-long test-all test-failed check minimal threads sanitized plain-twins faults soak sim sim-check sim-compilers \
-	run bench bench-quick bench-dashboard bench-lookup bench-micro bench-instructions bench-passes bench-profile bench-keep bench-compare train fuzz fuzz-builds \
+	run bench bench-quick bench-breadth bench-dashboard bench-lookup bench-micro bench-instructions bench-passes bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

@@ -1,33 +1,28 @@
 // The shapes of a model's call: large requests, long streams, the caches and TLS. Most are translated, which costs more.
+import { gzipSync } from "node:zlib";
 import {
   claude,
   claudeEvents,
   completion,
+  converse,
   events,
   frames,
   gemini,
+  response,
   whole,
 } from "../../../tools/tests/e2e/support/scripted.mjs";
-import { ROUTED, UNGUARDED, call, stage } from "../stage.mjs";
-import { base64, chatOf, chinese, fresh, piecesOf, prose, streamOf, times, user, words } from "../texts.mjs";
+import { pdfOf } from "../../../tools/tests/e2e/support/pdf.mjs";
+import { UNGUARDED, row } from "../stage.mjs";
+import { base64, chatOf, chinese, fresh, piecesOf, prose, streamOf, times, toolOf, user, words } from "../texts.mjs";
 
-const HELLO = {
+export const HELLO = {
   openai: completion({ content: "Hello." }),
   anthropic: whole(claude([{ type: "text", text: "Hello." }])),
   gemini: whole(gemini([{ text: "Hello." }], "STOP")),
+  bedrock: converse({ text: "Hello." }),
 };
 HELLO.secure = HELLO.openai;
 
-const row = (name, size, unit, input, more) => ({
-  scene: stage,
-  run: call,
-  floor: ROUTED,
-  name,
-  size,
-  unit,
-  input: (world, { size: drawn, random }) => input(drawn, random),
-  ...more,
-});
 const chat = (model, messages, more) => ({ body: fresh(chatOf(model, messages, more)), answer: HELLO[model] });
 const long = (model, bytes, random) => chat(model, [user(`NEW ${prose(random, bytes)}`)]);
 
@@ -43,16 +38,7 @@ const toolTurns = (count, random) =>
     { role: "tool", tool_call_id: `call_${n}`, content: words(random, 12) },
   ]).flat();
 
-const tools = (count, random) =>
-  times(count, (n) => {
-    const properties = Object.fromEntries(
-      times(8, (k) => [`field_${k}`, { type: "string", description: words(random, 20) }]),
-    );
-    return {
-      type: "function",
-      function: { name: `tool_${n}`, description: words(random, 60), parameters: { type: "object", properties } },
-    };
-  });
+const tools = (count, random) => times(count, (n) => ({ type: "function", function: toolOf(n, random) }));
 
 function escapedChinese(bytes, random) {
   const escape = (character) => `\\u${character.charCodeAt(0).toString(16)}`;
@@ -65,7 +51,12 @@ function escapedChinese(bytes, random) {
 const picture = (bytes, random) =>
   chat("gemini", [user([{ type: "image_url", image_url: { url: `data:image/png;base64,${base64(random, bytes)}` } }])]);
 
-const STREAMS = {
+const pdf = (pages) =>
+  chat("anthropic", [
+    user([{ type: "file", file: { filename: "a.pdf", file_data: pdfOf(pages, { pageBytes: 20000 }) } }]),
+  ]);
+
+export const STREAMS = {
   openai: (texts) => streamOf(texts.map((content) => ({ content }))),
   anthropic(texts) {
     const [start, open, ...rest] = claudeEvents({ type: "text", text: "" });
@@ -92,9 +83,24 @@ const STREAMS = {
       { metadata: { usage: { inputTokens: 7, outputTokens: texts.length } } },
     ),
 };
-const stream = (model) =>
-  row(`stream-${model}`, 400, "events", (count, random) => ({
-    body: chatOf(model, [user("Write.")], { stream: true }),
+const STREAMED = {
+  chat: (model) => ({ body: chatOf(model, [user("Write.")], { stream: true }) }),
+  messages: (model) => ({
+    path: "/v1/messages",
+    body: chatOf(model, [user("Write.")], { stream: true, max_tokens: 99999 }),
+  }),
+  responses: (model) => ({
+    path: "/v1/responses",
+    body: JSON.stringify({ model, input: "Write.", stream: true, store: false }),
+  }),
+  gemini: (model) => ({
+    path: `/v1beta/models/${model}:streamGenerateContent?alt=sse`,
+    body: '{"contents":[{"parts":[{"text":"Write."}]}]}',
+  }),
+};
+const stream = (model, api = "chat") =>
+  row(`stream-${model}-to-${api}`, 400, "events", (count, random) => ({
+    ...STREAMED[api](model),
     answer: STREAMS[model](piecesOf(prose(random, count * 12), 12)),
   }));
 
@@ -104,9 +110,34 @@ const responses = (store) => (bytes, random) => ({
   answer: HELLO.anthropic,
 });
 
-const counted = (bytes, random) => ({
+const SAID = { type: "message", id: "msg_1", role: "assistant", content: [{ type: "output_text", text: "Hello." }] };
+const passedResponses = (bytes, random) => ({
+  path: "/v1/responses",
+  body: fresh(JSON.stringify({ model: "openai", input: `NEW ${prose(random, bytes)}`, store: false })),
+  answer: whole(response(SAID)),
+});
+
+const messages = (count, random) => ({
+  ...chat("bedrock", [...turns(count, random), user("NEW")], { max_tokens: 99 }),
+  path: "/v1/messages",
+});
+
+const contents = (count, random) => ({
+  path: "/v1beta/models/anthropic:generateContent",
+  body: JSON.stringify({
+    contents: times(count + 1, (n) => ({ role: n % 2 ? "model" : "user", parts: [{ text: words(random, 12) }] })),
+  }),
+  answer: HELLO.anthropic,
+});
+
+function compressed(bytes, random) {
+  const body = gzipSync(chatOf("quick", [user(prose(random, bytes))]));
+  return { body, headers: { "content-encoding": "gzip" } };
+}
+
+const counted = (model) => (bytes, random) => ({
   path: "/v1/messages/count_tokens",
-  body: chatOf("openai", [user(prose(random, bytes))]),
+  body: chatOf(model, [user(prose(random, bytes))]),
   answer: whole({ input_tokens: 7 }),
 });
 
@@ -139,10 +170,20 @@ export const rows = [
   ),
   row("chat-tools", 30, "tools", (count, random) => chat("gemini", [user("NEW")], { tools: tools(count, random) })),
   row("chat-picture", 500000, "bytes", picture),
-  ...Object.keys(STREAMS).map(stream),
+  row("chat-pdf", 15, "pages", pdf),
+  row("chat-signed-for-bedrock", 50000, "bytes", (bytes, random) => long("bedrock", bytes, random)),
+  row("chat-compressed", 50000, "bytes", compressed),
+  row("messages-translated", 500, "messages", messages),
+  row("gemini-translated", 500, "messages", contents),
+  ...Object.keys(STREAMS).map((model) => stream(model)),
+  stream("openai", "messages"),
+  stream("anthropic", "responses"),
+  stream("anthropic", "gemini"),
+  row("responses-passed", 50000, "bytes", passedResponses),
   row("responses-translated", 50000, "bytes", responses(false)),
   row("responses-stored", 500000, "bytes", responses(true)),
-  row("count-tokens", 50000, "bytes", counted),
+  row("count-tokens", 50000, "bytes", counted("anthropic")),
+  row("count-tokens-estimated", 50000, "bytes", counted("bedrock")),
   row("cache-hit", 50000, "bytes", repeated),
   row("cache-miss", 50000, "bytes", missed),
   row("cache-sentence-encoder", 3, "words", question, { floor: UNCACHED }),

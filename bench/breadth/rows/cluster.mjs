@@ -27,6 +27,13 @@ async function keys({ build, size }) {
   return cluster;
 }
 
+// The budgets are leased from the first node. Each person has called before, so their leases exist.
+const calling = ({ build }) => openCluster(build, { config });
+const callsAt =
+  (n) =>
+  ({ nodes }, { size, random }) =>
+    inParallel(size, (person) => companyCall(nodes[n], person, random));
+
 async function eachAlone({ nodes }, target) {
   for (const node of nodes) await admin(node, "GET", `${target}&node=${node.name}`);
 }
@@ -41,6 +48,15 @@ const merged = (name, target) => ({
 });
 
 export const rows = [
+  {
+    name: "cluster-calls",
+    scene: calling,
+    size: 50,
+    unit: "people's calls",
+    input: (cluster, drawn) => drawn,
+    run: callsAt(1),
+    floor: { name: "at the budgets' owner", run: callsAt(0) },
+  },
   merged("cluster-list-of-runs", "/runs?limit=1000"),
   merged("cluster-export-of-runs", "/spend?by=run&format=csv"),
   merged("cluster-receipts-export", "/receipts?format=csv"),

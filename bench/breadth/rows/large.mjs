@@ -1,7 +1,8 @@
 // Embeddings and images, and what they mean for the calls beside them.
+import { constants, gzipSync } from "node:zlib";
 import { events, gemini, whole } from "../../../tools/tests/e2e/support/scripted.mjs";
 import { ROUTED, call, longestWait, stage } from "../stage.mjs";
-import { base64, chatOf, embeddingsOf, fresh, prose, table, times, user, vector, words } from "../texts.mjs";
+import { base64, chatOf, embeddingsOf, fresh, noise, prose, table, times, user, vector, words } from "../texts.mjs";
 
 const DIMENSIONS = 3072;
 const common = { scene: stage, run: call, floor: ROUTED };
@@ -18,7 +19,39 @@ const passed = (world, { size, random }) => ({
 
 const passedBase64 = (world, { size, random }) => ({
   ...embeddings("openai", random, size, { encoding_format: "base64" }),
-  answer: embeddingsOf(size, base64(random, (DIMENSIONS * 16) / 3)),
+  answer: embeddingsOf(size, noise(random, 4 * DIMENSIONS).toString("base64")),
+});
+
+// Rows of responses that only pass: with a Content-Length, in chunks, and compressed.
+// Huffman codes alone compress these as little as real vectors, which do not repeat.
+const ARRIVALS = {
+  "": (answer) => answer,
+  "-chunked": (answer) => ({ ...answer, stream: true }),
+  "-gzip": (answer) => ({
+    ...answer,
+    stream: true,
+    encoding: "gzip",
+    pieces: [gzipSync(answer.pieces[0], { strategy: constants.Z_HUFFMAN_ONLY })],
+  }),
+};
+const passing = (name, inputOf, more) =>
+  Object.entries(ARRIVALS).map(([ending, arrive]) => ({
+    ...more,
+    name: name + ending,
+    input(world, drawn) {
+      const { answer, ...input } = inputOf(world, drawn);
+      return { ...input, answer: arrive(answer), passedBytes: answer.pieces[0].length };
+    },
+  }));
+
+const pictures = (world, { size, random }) => ({
+  path: "/v1/images/generations",
+  body: JSON.stringify({ model: "openai", prompt: "Draw." }),
+  answer: whole({
+    created: 1,
+    data: [{ b64_json: base64(random, size) }],
+    usage: { input_tokens: 7, output_tokens: 3 },
+  }),
 });
 
 // Gemini takes 100 texts at a time. The floor gets all their vectors at once.
@@ -73,8 +106,9 @@ const texts = { ...common, size: 204, unit: "texts" },
 export const rows = [
   behind("wait-behind-embeddings", 204, "texts", passed),
   behind("wait-behind-table", 200000, "bytes", maskedTable),
-  { ...texts, name: "embeddings-passed", input: passed },
-  { ...texts, name: "embeddings-passed-base64", input: passedBase64 },
+  ...passing("embeddings-passed", passed, texts),
+  ...passing("embeddings-passed-base64", passedBase64, texts),
+  ...passing("image-passed", pictures, { ...drawing, size: 2500000 }),
   { ...texts, name: "embeddings-gemini-float", input: fromGemini("float") },
   { ...texts, name: "embeddings-gemini-base64", input: fromGemini("base64"), target: 4 },
   { ...texts, name: "embeddings-cache-miss", size: 50, input: (...given) => ({ ...passed(...given), key: "cached" }) },

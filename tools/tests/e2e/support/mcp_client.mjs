@@ -27,9 +27,9 @@ export class Client {
   lastId = 0;
   sent = 0;
 
-  // Requests go round `bases`. `answer(method, params)` gives the result for a server's question.
-  constructor(bases, project, revision, { key = "agent", capabilities = {}, answer, headers } = {}) {
-    Object.assign(this, { bases: [bases].flat(), project, revision, key, capabilities, answer, headers });
+  // Requests go round `bases`. `answer(method, params)` gives the result for a server's question. An `agent` keeps connections.
+  constructor(bases, project, revision, { key = "agent", capabilities = {}, answer, headers, agent = false } = {}) {
+    Object.assign(this, { bases: [bases].flat(), project, revision, key, capabilities, answer, headers, agent });
   }
 
   get isModern() {
@@ -63,7 +63,7 @@ export class Client {
     const request = http.request(`${this.bases[this.sent++ % this.bases.length]}/mcp/${this.project}`, {
       method,
       signal,
-      agent: false,
+      agent: this.agent,
       headers: Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined)),
     });
     request.on("error", () => {}).end(typeof body === "object" ? JSON.stringify({ jsonrpc: "2.0", ...body }) : body);
