@@ -113,10 +113,12 @@ void tenancy_shorten_urls(
 	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from)
 {
 	enum reach reach = bounds_reach(ask->actor.bounds, ask->kind, item);
-	/* Whoever may change anything of a team may change its only URL. */
-	enum admin_role role = ask->kind == TENANT_TEAM ? ask->actor.role : bounds_role_at(ask->actor.role, reach);
+	enum whole_urls whole = whole_urls_of(ask->actor.role, ask->kind, declared);
 
-	urls_shorten(json, from, whole_urls_of(role, ask->kind, declared));
+	/* Of their own team or workspace, a limited admin changes the alerts, but not the hooks. */
+	if (whole != WHOLE_URLS_NONE && reach != REACH_FULL)
+		whole = reach == REACH_BINDING ? WHOLE_URLS_OF_ALERTS : WHOLE_URLS_NONE;
+	urls_shorten(json, from, whole);
 }
 
 void tenancy_print_tenant(const struct tenancy *tenancy, enum tenant_kind kind, const void *item,

@@ -140,6 +140,27 @@ const tests = {
     assert.deepEqual((await receiptOf(world, (await use(world, own.secret)).id)).tags, { centre: "1" });
   },
 
+  async "the URL of a team's hook is whole only for those who may change it"(world) {
+    const [hook, alerts] = ["https://hooks.example/token", "https://alerts.example/token"];
+    await makeTeam(world, "hooked", { guardrails: { hooks: [{ url: hook }] }, alerts: { webhook_url: alerts } });
+    const urlsOf = (team) => [team.guardrails.hooks[0].url, team.alerts.webhook_url];
+    const cut = (url) => url.replace("token", "…");
+    for (const [fields, urls] of [
+      [{ role: "admin", teams: ["hooked"] }, [cut(hook), alerts]],
+      [{ role: "billing", teams: ["hooked"] }, [cut(hook), cut(alerts)]],
+      [{ role: "admin", workspaces: ["default"] }, [hook, alerts]],
+    ]) {
+      const { secret } = await must(admin(world, "POST", "/admin/tokens", { name: "reader", ...fields }));
+      const views = [
+        await must(ask(world, secret, "GET", "/admin/teams/hooked")),
+        (await must(ask(world, secret, "GET", "/admin/teams"))).data.find(({ id }) => id === "hooked"),
+      ];
+      if (fields.role === "admin")
+        views.push(await must(ask(world, secret, "PATCH", "/admin/teams/hooked", { display_name: "Hooked" })));
+      for (const view of views) assert.deepEqual(urlsOf(view), urls, JSON.stringify(fields));
+    }
+  },
+
   async "a tag's budget counts a team's tag and a key's overridden one, but no header's"(world) {
     const budgetOf = (value, calls) => ({
       tag: `centre=${value}`,
