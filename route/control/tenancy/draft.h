@@ -120,6 +120,8 @@ bool draft_offboard_scim_user(
 	struct draft *draft, const struct scim_index *next, struct scim_user_settings *user, struct trie *offboarded);
 bool draft_scim(struct draft *draft);         /* scim/users.c. True: it is on its way. */
 bool draft_follow_owner(struct draft *draft); /* follow_owner.c. Likewise. */
+/* follow_owner.c. NULL: it calls as no key, or its claims cannot be read. */
+const struct key_settings *draft_key_acts_as(struct draft *draft, const struct personal_key_settings *key);
 bool draft_set_key_disabled(struct draft *draft, const struct key_settings *key, bool disabled); /* update.c */
 /* update.c: revokes or deletes an item of the ask's kind. `stored` is NULL for a declared one. */
 bool draft_remove(struct draft *draft, const void *item, struct tenant *stored);

@@ -33,6 +33,11 @@ static const struct key_settings *acts_as(const struct draft *d, const struct pe
 	return tenancy_item(d->tenancy, TENANT_KEY, slice_of_string(person.key_id));
 }
 
+const struct key_settings *draft_key_acts_as(struct draft *d, const struct personal_key_settings *key)
+{
+	return view(d, slice_of_string(key->claims)) ? acts_as(d, key) : NULL;
+}
+
 /* A key cannot leave the workspace under which it is stored. Its claims alone decide what it acts as. */
 static bool note_key(struct tenant *tenant, const struct key_settings *now)
 {

@@ -111,14 +111,20 @@ static void turn_to(struct draft *d, enum tenant_kind kind)
 	d->item = NULL;
 }
 
-static bool is_theirs_here(const struct offboarding *o, enum tenant_kind kind, const void *item)
+static bool is_here(const struct offboarding *o, enum tenant_kind kind, const void *item)
 {
-	const struct key_settings *key = item;
-
-	if (kind == TENANT_KEY && (key->revoked_at_ns || strcmp(key->user, o->person.user) != 0))
-		return false;
 	return strcmp(tenant_workspace_of(&tenant_shapes[kind], item), o->person.workspace) == 0 &&
 	       (!o->person.team || draft_same_text(tenant_team_of(&tenant_shapes[kind], item), o->person.team));
+}
+
+/* A personal key may call elsewhere than it is stored, since its owner has moved or the rules have changed. */
+static bool is_theirs_here(const struct offboarding *o, enum tenant_kind kind, const void *item)
+{
+	const struct key_settings *key = kind == TENANT_KEY ? item : draft_key_acts_as(o->draft, item);
+
+	if (kind == TENANT_KEY)
+		return !key->revoked_at_ns && strcmp(key->user, o->person.user) == 0 && is_here(o, kind, key);
+	return is_here(o, kind, item) || (key && is_here(o, TENANT_KEY, key));
 }
 
 static bool revoke_key(struct draft *d, const struct tenant_walk *walk, const void *item)
@@ -392,6 +398,24 @@ static void print_trail(const struct offboarding *o, struct text *json)
 	}
 }
 
+/* Those of the workspace that they have left are gone by now. */
+static void print_personal_keys(const struct offboarding *o, const struct tenancy *tenancy, struct text *json)
+{
+	char digest[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = tenant_personal_keys(tenancy->stages.config->tenants, o->person.user, digest);
+	const struct personal_key_settings *key;
+
+	while ((key = bounds_walk_next(o->draft->ask->actor.bounds, &walk))) {
+		LOCAL_TEXT(message, MESSAGE_BYTES);
+
+		text_format(&message,
+			"Their personal key \"%s\" in the workspace %s, unless they are offboarded there too.",
+			key->name, key->workspace);
+		if (key->expires_at_ns > tenancy_wall_ns(tenancy))
+			print_entry("elsewhere", slice_of_string(key->id), text_slice(&message), json);
+	}
+}
+
 static void print_answer(const struct tenancy *tenancy, const void *context, struct text *json)
 {
 	const struct offboarding *o = context;
@@ -411,6 +435,8 @@ static void print_answer(const struct tenancy *tenancy, const void *context, str
 	else if (o->draft->ask->actor.bounds || tenant_workspace_count(index) > 1)
 		print_entry("elsewhere", SLICE_NONE,
 			SLICE("Their calls in other workspaces, unless they are offboarded there too."), json);
+	if (!o->person.team)
+		print_personal_keys(o, tenancy, json);
 	print_trail(o, json);
 	if (may_keep_a_role(o, &index->people))
 		print_entry("role", SLICE_NONE,

@@ -60,6 +60,41 @@ const tests = {
     );
   },
 
+  async "offboarding from one workspace names the keys that work in another, to an admin who sees them"(world) {
+    const token = await signIn(world, "fay", ["web", "lab"]);
+    await must(create(world, token));
+    const { id, secret } = await must(create(world, token, "lab"));
+    const limited = await must(
+      admin(world, "POST", "/admin/tokens", { name: "t", role: "admin", workspaces: ["default"] }),
+    );
+    const named = async (key) =>
+      (await must(ask(world, key, "POST", "/admin/people/fay/offboard", {}))).still_works.filter((each) => each.id);
+    assert.deepEqual(await named(limited.secret), []);
+    const left = await named(MASTER_KEY);
+    assert.deepEqual([left.map((each) => each.id), await payer(world, secret)], [[id], "lab"]);
+    assert.match(left[0].message, /"laptop" in the workspace research/);
+  },
+
+  async "offboarding revokes a key where it calls now, whether its owner or the rules have moved it"(world) {
+    const tokenOf = (sub, groups, iat) => world.issuer.token({ sub, groups, azp: "dashboard", iat });
+    const moved = await must(create(world, await tokenOf("gus", ["web"], 1))),
+      reordered = await must(create(world, await tokenOf("hal", ["web", "mobile"], 1))),
+      spared = await must(create(world, await tokenOf("hal", ["web", "mobile"], 1), "web"));
+    await world.configure({}, { client_id: "dashboard", keys: ["mobile", "web", "lab"].map(keyRule) });
+    await must(ask(world, await tokenOf("gus", ["lab"], 2), "GET", "/v1/me"));
+    for (const [{ user, secret }, team, place] of [
+      [moved, "lab", "workspace=research"],
+      [reordered, "mobile", "team=mobile"],
+    ]) {
+      assert.equal(await payer(world, secret), team);
+      await must(admin(world, "POST", `/admin/people/${user}/offboard?${place}`, {}));
+      await must(admin(world, "PATCH", `/admin/people/${user}?${place}`, { disabled: false }));
+      assert.equal(outcome(await use(world, secret)), "401 invalid_api_key", user);
+    }
+    assert.equal(await payer(world, spared.secret), "web");
+    await world.configure();
+  },
+
   async "a key stops when no rule gives its team, and no choice passes by a first rule without keys"(world) {
     const token = await signIn(world, "cyd", ["web", "mobile"]),
       { id, secret } = await must(create(world, token, "mobile"));
