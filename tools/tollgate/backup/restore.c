@@ -175,6 +175,9 @@ static int publish(struct restore *restore)
 	if (rc < 0)
 		return command_error(restore->arguments, "%s is incomplete: %s", restore->data_dir, strerror(-rc));
 	files_remove_tree(restore->target, finished_name); /* leftovers are harmless */
+	puts("Keys and admin tokens that were revoked since this backup work again, and so do people who were offboarded, "
+	     "also by SCIM. Unless other nodes of a cluster have those changes, repeat them before clients reach this "
+	     "store.");
 	config_copy_tell(restore->target, restore->data_dir);
 	printf("%s: restored from %s%s%s; verified\n", restore->data_dir, restore->arguments->operand,
 		restore->name.text[0] ? "/" : "", restore->name.text);

@@ -66,7 +66,9 @@ export const suites = [
       assert.deepEqual(fs.readdirSync(fresh, { recursive: true }), ["lock", "unfinished-restore"]);
       const next = await backUp(world);
       assert.equal(next.newBytes, next.bytes);
-      assert.equal((await world.command("restore", next.folder, "-d", fresh)).code, 0);
+      const { code, stdout } = await world.command("restore", next.folder, "-d", fresh);
+      assert.equal(code, 0);
+      assert.match(stdout, /revoked since this backup work again.*SCIM/);
 
       tables(fresh).forEach(damage);
       await expectFailure(world, ["backup", `${world.folder}/other`, "-d", fresh], /does not pass the checks/);
