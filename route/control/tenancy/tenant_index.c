@@ -321,13 +321,23 @@ static bool gives_way(enum tenant_kind kind, const void *declared)
 	return kind == TENANT_WORKSPACE && ((const struct workspace_settings *)declared)->built_in;
 }
 
+static bool enter_stored(
+	struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables, struct tenant *row)
+{
+	struct tenant *tenant = carry_from_body(base, row);
+	bool good = tenant && enter(index, tables, tenant);
+
+	tenant_give(&tenant);
+	return good;
+}
+
 static bool enter_kind(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
 	enum tenant_kind kind)
 {
 	const struct trie *stored = &tables->of[kind];
 
 	for (const struct trie_entry *at = trie_first(stored); at; at = trie_after(stored, at->name))
-		if (!enter(index, tables, at->value))
+		if (!enter_stored(index, base, tables, at->value))
 			return false;
 	for (unsigned i = 0; i < tenant_count_of(base, kind); i++) {
 		const void *item = tenant_item_of(base, kind, i);
@@ -427,11 +437,11 @@ static bool update_one(struct tenant_index *index, const struct settings *base, 
 	struct tenant *current = trie_get(&index->by_id[kind], id), *stored = trie_get(&tables->of[kind], id);
 
 	if (!current)
-		return !stored || enter(index, tables, stored);
+		return !stored || enter_stored(index, base, tables, stored);
 	if (current->declared && !gives_way(kind, &current->item))
 		return enter_again(index, tables, current);
 	if (stored)
-		return enter(index, tables, stored);
+		return enter_stored(index, base, tables, stored);
 	if (built_in(base, kind, id))
 		return enter_declared(index, tables, kind, built_in(base, kind, id));
 	return leave(index, current);

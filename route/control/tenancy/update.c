@@ -6,6 +6,7 @@
 #include "route/settings/tables.h"
 #include "route/control/tenancy/abridged.h"
 #include "route/control/tenancy/connection.h"
+#include "route/control/tenancy/edits/carry.h"
 #include "route/control/tenancy/replication/stored_object.h"
 #include "route/control/tenancy/retention/chosen.h"
 
@@ -231,6 +232,13 @@ static bool keep_secrets(struct draft *d, const struct tenant *before, struct te
 	return draft_check_connection(d, &after->item.connection) && seal_connection(d, after);
 }
 
+static bool keeps_from_body(struct draft *d, const struct tenant *after)
+{
+	return !carry_lacks_from_body(d->tenancy->base->settings, after) ||
+	       draft_refuse(d, 409, SLICE("declared_in_config"), "users.from_body",
+		       "The configuration file turns users.from_body on: change it there and reload.");
+}
+
 /* What a tree says takes the place of what is stored, or of the workspace's defaults that exists without being
  * declared. */
 static bool store_tree(
@@ -241,7 +249,8 @@ static bool store_tree(
 
 	if (!after)
 		return false;
-	if (!draft_check_unchanged(d, after, stored_item) || !draft_check(d, after, stored_item)) {
+	if (!draft_check_unchanged(d, after, stored_item) || !draft_check(d, after, stored_item) ||
+		!keeps_from_body(d, after)) {
 		tenant_give(&after);
 		return false;
 	}

@@ -109,6 +109,14 @@ static void copy_items(struct copying *copying, const struct schema_field *list,
 	}
 }
 
+/* A budget holds nothing without a price, and a server that is told no caller sees all as one. */
+static bool restricts_item(const struct schema_field *field)
+{
+	static const char *const others[] = {"price", "cache", "streaming_enabled", "caller_header", NULL};
+
+	return field->restricts || slice_is_among(slice_of_string(field->name), others);
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the tables */
 static void copy_members(struct copying *copying, const struct schema *schema, const char *from, char *to, bool all)
 {
@@ -116,7 +124,7 @@ static void copy_members(struct copying *copying, const struct schema *schema, c
 
 	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
 		bool follows_tokens = strcmp(field->name, "reserve_output_set") == 0;
-		bool carries = !field->file_only && (all || field->restricts);
+		bool carries = !field->file_only && (all || restricts_item(field));
 
 		text_string(&copying->path, follows_tokens ? "reserve_output_tokens" : field->name);
 		if (written_has(copying->written, text_slice(&copying->path))) {
@@ -148,8 +156,28 @@ static void derive_workspace(struct workspace_settings *workspace, const struct 
 		workspace->auto_reload_webhook_source = stored->auto_reload_webhook_source;
 }
 
-static void derive_team(struct team_settings *team, const struct team_settings *stored)
+/* A field that the file lists in `unlimited` has no stored value, and one with a value is not unlimited. */
+static void derive_people(struct team_settings *team, const struct team_settings *declared)
 {
+	struct budget_settings *budget = &team->users.budget;
+	struct limit_settings *limits = &team->users.limits;
+
+	for (unsigned i = 0; i < PERSON_AMOUNTS; i++)
+		if (declared->users.budget.unlimited >> i & 1)
+			PERSON_AMOUNT(budget, i) = PERSON_AMOUNT(&declared->users.budget, i);
+		else if (PERSON_AMOUNT(budget, i) >= 0)
+			budget->unlimited &= ~(1u << i);
+	for (unsigned i = 0; i < PERSON_LIMITS; i++)
+		if (declared->users.limits.unlimited >> i & 1)
+			PERSON_LIMIT(limits, i) = 0;
+		else if (PERSON_LIMIT(limits, i))
+			limits->unlimited &= ~(1u << i);
+}
+
+static void derive_team(
+	struct team_settings *team, const struct team_settings *declared, const struct team_settings *stored)
+{
+	derive_people(team, declared);
 	team->guardrails.active = guardrails_are_active(&team->guardrails);
 	if (team->alerts.webhook_url == stored->alerts.webhook_url)
 		team->alerts.source = stored->alerts.source;
@@ -195,9 +223,38 @@ struct tenant *carry_apply(const struct tenant_tables *tables, struct tenant *te
 	else if (copy->kind == TENANT_PROJECT)
 		derive_project(&copy->item.project, tenant, row);
 	else
-		derive_team(&copy->item.team, &row->item.team);
+		derive_team(&copy->item.team, &tenant->item.team, &row->item.team);
 	if (copy->memory.failed)
 		tenant_give(&copy);
+	return copy;
+}
+
+/* ---- the built-in workspace ---- */
+
+bool carry_lacks_from_body(const struct settings *file, const struct tenant *row)
+{
+	if (row->kind != TENANT_WORKSPACE || row->item.workspace.users.from_body ||
+		strcmp(row->item.workspace.id, "default") != 0)
+		return false;
+	for (unsigned i = 0; i < file->workspace_count; i++)
+		if (file->workspaces[i].built_in)
+			return file->workspaces[i].users.from_body;
+	return false;
+}
+
+struct tenant *carry_from_body(const struct settings *file, struct tenant *row)
+{
+	struct tenant *copy;
+
+	if (!carry_lacks_from_body(file, row))
+		return tenant_borrow(row);
+	copy = tenant_of_declared(TENANT_WORKSPACE, &row->item);
+	if (!copy)
+		return NULL;
+	copy->declared = false;
+	copy->meta = row->meta;
+	copy->row = tenant_borrow(row);
+	copy->item.workspace.users.from_body = true;
 	return copy;
 }
 

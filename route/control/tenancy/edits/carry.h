@@ -25,6 +25,13 @@ struct tenant *carry_find(const struct trie by_id[static TENANT_KINDS], struct s
  */
 struct tenant *carry_apply(const struct tenant_tables *tables, struct tenant *tenant);
 
+/*
+ * A stored workspace replaces the built-in one, but keeps the one setting that the file can give that: users.from_body.
+ * The second returns a reference to the row, or to a copy with that setting. NULL: out of memory.
+ */
+bool carry_lacks_from_body(const struct settings *file, const struct tenant *row);
+struct tenant *carry_from_body(const struct settings *file, struct tenant *row);
+
 /* These add paths to a row, and bring all rows up to date with a file. False: out of memory. */
 bool carry_add_paths(struct tenancy *tenancy, struct slice row, struct slice paths);
 bool carry_remember(struct tenancy *tenancy, const struct settings *file, const struct tenant_index *index);

@@ -60,6 +60,33 @@ static bool check_issuer(struct check *check, const struct issuer_settings *issu
 		issuer->url, issuer->url, SLICE_ARGUMENTS(owner));
 }
 
+static bool knows_people(const struct tenant_tables *stored)
+{
+	return stored->of[TENANT_PERSON].count || stored->of[TENANT_PERSONAL_KEY].count ||
+	       stored->of[TENANT_SCIM_USER].count;
+}
+
+/* An edit that also adds, changes or removes the line of the prefix is known to be about ids. */
+static bool check_user_claim(struct check *check, const struct issuer_settings *issuer)
+{
+	const struct tenant_tables *stored = check->stored;
+	char row[RECORD_ID_BYTES_MAX];
+	struct slice claim = history_get(stored, history_issuer_row(row, HISTORY_CLAIM_OF_ISSUER, issuer->url));
+	struct slice prefix = history_get(stored, history_issuer_row(row, HISTORY_PREFIX_OF_ISSUER, issuer->url));
+
+	if (!claim.size || !knows_people(stored) || (claim.data[0] == '+') != issuer->user_prefix_written ||
+		!slice_equal(prefix, slice_of_string(issuer->user_prefix)))
+		return true;
+	claim = slice_after(claim, 1);
+	if (slice_equal(claim, slice_of_string(issuer->user_claim)))
+		return true;
+	return refuse(check,
+		"the people of the issuer %s would get new ids, lose their spend, settings and personal keys, and be "
+		"disabled no longer (expected `user_claim: \"%.*s\"` in that issuer, or `user_prefix: \"%s%s\"` to "
+		"start from zero)",
+		issuer->url, SLICE_ARGUMENTS(claim), issuer->user_prefix, issuer->user_prefix_written ? "new#" : "");
+}
+
 /* ---- what an id holds ---- */
 
 static bool has_people(const struct check *check, enum tenant_kind kind, struct slice id)
@@ -313,7 +340,8 @@ static bool check_all(struct check *check)
 	const struct settings *file = check->file;
 
 	for (unsigned i = 0; i < file->access.callers.issuer_count; i++)
-		if (!check_issuer(check, &file->access.callers.issuers[i]))
+		if (!check_issuer(check, &file->access.callers.issuers[i]) ||
+			!check_user_claim(check, &file->access.callers.issuers[i]))
 			return false;
 	for (unsigned i = 0; i < file->key_count; i++)
 		if (!check_team_of_key(check, &file->keys[i]))

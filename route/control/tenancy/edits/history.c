@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+enum { CLAIM_BYTES_MAX = 1024 /* as in the table of issuers */ };
+
 const struct trie_entry *history_next(const struct trie *history, struct slice prefix, struct slice after)
 {
 	const struct trie_entry *entry = trie_after(history, after);
@@ -65,8 +67,12 @@ bool history_set(struct tenancy *tenancy, struct slice name, struct slice value)
 static bool remember_issuer(struct tenancy *tenancy, const struct issuer_settings *issuer)
 {
 	char name[RECORD_ID_BYTES_MAX];
+	LOCAL_TEXT(claim, 1 + CLAIM_BYTES_MAX);
 
-	return history_set(tenancy, history_issuer_row(name, HISTORY_PREFIX_OF_ISSUER, issuer->url),
+	text_append(&claim, issuer->user_prefix_written ? "+" : "-", issuer->user_claim);
+	return history_set(
+		       tenancy, history_issuer_row(name, HISTORY_CLAIM_OF_ISSUER, issuer->url), text_slice(&claim)) &&
+	       history_set(tenancy, history_issuer_row(name, HISTORY_PREFIX_OF_ISSUER, issuer->url),
 		       slice_of_string(issuer->user_prefix)) &&
 	       history_set(tenancy, history_issuer_row(name, HISTORY_ISSUER_OF_PREFIX, issuer->user_prefix),
 		       slice_of_string(issuer->url));

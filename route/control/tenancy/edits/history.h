@@ -7,6 +7,7 @@
  *   'p', prefix's hash the URL of the last issuer with that prefix
  *   'm', mark, name    "WORKSPACE\nNAME" of what had a mark in the last file: marks.h
  *   's', mark          the same for a key's secret or certificate, also after it has left the file
+ *   'u', URL's hash    an issuer's last user_claim, after "+" if its user_prefix was written, or else "-"
  *   '~'                empty; a store without it comes from a release that kept no history
  */
 #ifndef ROUTE_CONTROL_TENANCY_EDITS_HISTORY_H
@@ -23,6 +24,7 @@ enum history_row {
 	HISTORY_MARK = 'm',
 	HISTORY_ISSUER_OF_PREFIX = 'p',
 	HISTORY_CREDENTIAL = 's',
+	HISTORY_CLAIM_OF_ISSUER = 'u',
 };
 
 #define HISTORY_BEGUN SLICE("~") /* It sorts last, so it is stored after the first file's rows. */

@@ -141,9 +141,9 @@ static struct mark mark_of_tag(const struct workspace_settings *workspace, const
 	return mark;
 }
 
-static bool visit_tags(const struct walk *walk, struct caller caller)
+/* Gives each tag whose budget holds the key's calls the mark `hash`. */
+static bool visit_tags_of(const struct walk *walk, const struct key_settings *key, uint64_t hash)
 {
-	const struct key_settings *key = &caller.key->item.key;
 	const struct tenant *tenant = find(walk, TENANT_WORKSPACE, key->workspace);
 
 	for (unsigned i = 0; is_declared(tenant) && i < tenant->item.workspace.tag_budget_count; i++) {
@@ -152,10 +152,15 @@ static bool visit_tags(const struct walk *walk, struct caller caller)
 
 		if (key_counts_for_tag(key, slice_of_string(tag)) &&
 			!visit_as(walk, mark_of_tag(&tenant->item.workspace, tag, &name),
-				mark_hash(caller.hash, slice_of_string(key->workspace))))
+				mark_hash(hash, slice_of_string(key->workspace))))
 			return false;
 	}
 	return true;
+}
+
+static bool visit_tags(const struct walk *walk, struct caller caller)
+{
+	return visit_tags_of(walk, &caller.key->item.key, caller.hash);
 }
 
 static bool visit_key(const struct walk *walk, struct caller caller)
@@ -235,6 +240,19 @@ static bool walk_names(const struct walk *walk, enum tenant_kind kind)
 	return true;
 }
 
+/* A declared team stands for its stored keys, which are not walked. */
+static bool walk_tags_of_teams(const struct walk *walk)
+{
+	for (unsigned i = 0; i < walk->file->team_count; i++) {
+		const struct team_settings *team = &find_declared(walk, TENANT_TEAM, i)->item.team;
+		const struct key_settings key = {.workspace = team->workspace, .team_rules = team};
+
+		if (!visit_tags_of(walk, &key, mark_hash('t', slice_of_string(team->id))))
+			return false;
+	}
+	return true;
+}
+
 struct endpoint {
 	const struct project_settings *project;
 	const char *slug;
@@ -288,7 +306,8 @@ bool marks_walk(const struct settings *file, const struct tenant_index *index, m
 	const struct walk walk = {file, index, visit, context};
 	bool good = walk_names(&walk, TENANT_WORKSPACE) && walk_callers(&walk, visit_workspace) &&
 		    walk_names(&walk, TENANT_TEAM) && walk_callers(&walk, visit_team) &&
-		    walk_callers(&walk, visit_tags) && walk_names(&walk, TENANT_KEY) && walk_callers(&walk, visit_key);
+		    walk_callers(&walk, visit_tags) && walk_tags_of_teams(&walk) && walk_names(&walk, TENANT_KEY) &&
+		    walk_callers(&walk, visit_key);
 
 	for (unsigned i = 0; good && i < file->project_count; i++)
 		good = walk_project(&walk, &find_declared(&walk, TENANT_PROJECT, i)->item.project);

@@ -1,7 +1,7 @@
 // An edit of the file loosens nothing that it does not name: declaring, renaming and moving, at a reload and a restart.
 import assert from "node:assert/strict";
 import { admin } from "../support/admin.mjs";
-import { send } from "../support/client.mjs";
+import { fetchWhole, send } from "../support/client.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import {
   BLOCKS_ADDRESSES,
@@ -15,7 +15,7 @@ import {
   linesOf,
   withEdits,
 } from "../support/edit_world.mjs";
-import { until } from "../support/harness.mjs";
+import { chat, until } from "../support/harness.mjs";
 import { startProvider } from "../support/scripted_provider.mjs";
 
 const APP = { name: "app", secret: "app-secret" },
@@ -23,6 +23,12 @@ const APP = { name: "app", secret: "app-secret" },
 const rules = (issuer, more) => ({ issuer: issuer.url, audience: "tollgate", keys: [{ key: "app" }], ...more });
 const applies = async (edit) => assert.equal(await edit, null);
 const budgetAt = async (node, path) => (await api(node, "GET", path)).budget.monthly_usd;
+
+// A team with the first value as its tag, and a budget for each value.
+const tagged = (...values) => ({
+  teams: [{ id: "t", tags: { centre: values[0] } }],
+  workspaces: [{ id: "default", tag_budgets: values.map((value) => ({ tag: `centre=${value}`, budget: ONE_CALL })) }],
+});
 
 async function spend(node, key, options) {
   assert.deepEqual([await call(node, key, options), await call(node, key, options)], ["served", SPENT]);
@@ -104,6 +110,89 @@ const cases = {
         apply({ workspaces, teams: [{ id: "t" }], keys: [{ ...APP, name: "new", team: "t" }] }),
         /`workspace: acme`/,
       );
+    },
+  ],
+
+  "a listed endpoint, server or route keeps its price, its caller's name and its ban on caching": [
+    { keys: [APP], private_networks: { allow: ["127.0.0.1/32"] }, cache: { cache_enabled: true } },
+    async (world, apply) => {
+      const price = { per_call_usd: 1 },
+        lists = [
+          ["endpoints", "endpoints", { slug: "e", model: "m" }, { cache: { cache_enabled: false } }],
+          ["http", "routes", { name: "all", upstreams: [world.provider.url] }, { price, budget: ONE_CALL }],
+          ["mcp", "servers", { name: "s", url: `${world.provider.url}/mcp` }, { price, caller_header: "X-Caller" }],
+        ];
+      const shown = () =>
+        Promise.all(lists.map(async ([id, list]) => (await api(world, "GET", `/projects/${id}`))[list]));
+      for (const [id, list, item, more] of lists)
+        await api(world, "POST", "/projects", { id, kind: id, [list]: [{ ...item, ...more }] });
+      const stored = await shown(),
+        status = async () => (await send(world, "GET", "/api/http/x", { key: APP.secret })).status;
+      await applies(
+        apply({ ...world.sections, projects: lists.map(([id, list, item]) => ({ id, kind: id, [list]: [item] })) }),
+      );
+      assert.deepEqual([await status(), await status()], [200, 402]);
+      assert.deepEqual(await shown(), stored);
+    },
+  ],
+
+  "what a declared team lists as unlimited has no stored amount": [
+    { keys: [APP] },
+    async (world, apply) => {
+      await api(world, "POST", "/teams", { id: "t", users: { budget: ONE_CALL, limits: { rpd: 1, rph: 50 } } });
+      const { secret } = await api(world, "POST", "/keys", { name: "k", team: "t", user: "ada" }),
+        users = { budget: { unlimited: ["monthly_usd"] }, limits: { unlimited: ["rpd"] } };
+      await applies(apply({ teams: [{ id: "t", users }] }));
+      assert.deepEqual([await call(world, secret), await call(world, secret)], ["served", "served"]);
+      assert.equal((await api(world, "GET", "/teams/t")).users.limits.rph, 50);
+    },
+  ],
+
+  "a file that sets only users.from_body does so also after the admin API has changed the workspace": [
+    { keys: [APP] },
+    async (world, apply) => {
+      const patch = (users) => admin(world, "PATCH", "/admin/workspaces/default", { users }),
+        ask = async () => {
+          const body = chat("m", { user: "ada", max_tokens: 1 });
+          return (await fetchWhole(world, "/v1/chat/completions", body, { key: APP.secret })).status;
+        };
+      await patch({ budget: ONE_CALL });
+      await applies(apply({ keys: [APP], workspaces: [{ id: "default", users: { from_body: true } }] }));
+      assert.deepEqual([await ask(), await ask()], [200, 402]);
+      assert.equal((await patch({ from_body: false })).json.error?.code, "declared_in_config");
+      assert.equal((await patch({ budget: { monthly_usd: 2 } })).status, 200);
+      assert.deepEqual([await ask(), await ask()], [200, 402]);
+    },
+  ],
+
+  "another user_claim lets no disabled person in, unless the edit says so": [
+    ({ issuers }) => ({ keys: [APP], identity: { issuers: [rules(issuers[0], { user_claim: "oid" })] } }),
+    async (world, apply) => {
+      const [issuer] = world.issuers,
+        token = await issuer.token({ email: "ada@example.com", oid: "17" }),
+        edit = (more) => apply({ keys: [APP], identity: { issuers: [rules(issuer, more)] } });
+      await applies(edit({})); // Nothing is stored about anybody yet.
+      await api(world, "PATCH", "/people/ada", { disabled: true });
+      const [keep, anew] = await refusal(edit({ user_claim: "email" }), /new ids/);
+      assert.deepEqual([keep, await call(world, token)], [{ user_claim: "sub" }, "user_disabled"]);
+      await applies(edit({ user_claim: "email", ...anew }));
+      await api(world, "PATCH", "/people/ada@example.com", { disabled: true });
+      assert.equal(await call(world, token), "user_disabled");
+      const [, again] = await refusal(edit({ user_claim: "oid", ...anew }), /new ids/);
+      await applies(edit({ user_claim: "oid", ...again }));
+      assert.equal(await call(world, token), "served");
+    },
+  ],
+
+  "a team's tag keeps its spend, also if all the team's keys are stored": [
+    tagged("1"),
+    async (world, apply) => {
+      const { secret } = await api(world, "POST", "/keys", { name: "k", team: "t" });
+      await spend(world, secret);
+      await refusal(apply(tagged("2")), /would replace centre=1/);
+      assert.equal(await call(world, secret), SPENT);
+      await applies(apply(tagged("2", "1")));
+      assert.equal(await call(world, secret), "served");
     },
   ],
 

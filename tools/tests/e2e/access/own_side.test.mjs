@@ -124,7 +124,7 @@ const tests = {
   async "a first rule with a disabled key keeps an unverified address from its owner's keys"(world) {
     const { id } = await must(admin(world, "POST", "/admin/keys", { name: "unverified", disabled: true }));
     const keys = [{ claim: "email_verified", value: "false", key: id }, ...issuersOf(world).issuers[0].keys];
-    await world.reload({ identity: issuersOf(world, { user_claim: "email", keys }) });
+    await world.reload({ identity: issuersOf(world, { user_claim: "email", user_prefix: "", keys }) });
     const [owner, other] = await Promise.all(
       [true, false].map((is) =>
         world.issuer.token({ sub: `${is}`, email: "a@example.com", email_verified: is, groups: ["red"] }),
