@@ -296,7 +296,8 @@ static bool names_media(struct slice string)
 
 static bool is_media(struct slice key, struct slice string)
 {
-	static const struct slice texts[] = {{"text", 4}, {"content", 7}, {"system", 6}, {"instructions", 12}};
+	static const struct slice texts[] = {
+		{"text", 4}, {"content", 7}, {"system", 6}, {"instructions", 12}, {"description", 11}, {"output", 6}};
 
 	if (names_media(string))
 		return memchr(string.data, ' ', string.size) == NULL;

@@ -270,6 +270,8 @@ static void other_files_count_by_their_size(void **state)
 	assert_part("{'type':'input_audio','input_audio':{'data':'@'}}", encoded("", "", 1, 960000), 2000);
 	assert_part("{'inlineData':{'mimeType':'image/png','data':'@'}}", encoded("", "", 1, 960000), IMAGE);
 	assert_part("{'type':'text','text':'@'}", encoded("", "qqq", 3000, 0), 3000); /* "cXFx": base64 as text */
+	assert_part("{'type':'function_call_output','output':'@'}", encoded("", "qqq", 3000, 0), 3000);
+	assert_part("{'type':'function','description':'@'}", encoded("", "qqq", 3000, 0), 3000);
 	assert_part("{'type':'redacted_thinking','data':'@'}", encoded("", "", 1, 960000), IMAGE);
 }
 
