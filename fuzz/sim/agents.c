@@ -137,7 +137,7 @@ void agents_write_body(struct scenario *s, struct call *call, struct bytes *json
 	call->model = opening->model;
 	call->opened_by = opening->call;
 	call->has_file = opening->has_file;
-	call->space_bytes = opening->space_bytes;
+	call->uncounted_bytes = opening->space_bytes;
 	call->may_grow = opening->has_references;
 	bytes_print(json, "{\"model\":\"%s\"", model_terms[call->model].id);
 	if (call_is_stream(call))

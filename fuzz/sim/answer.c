@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/kinds/kinds.h"
@@ -195,7 +196,8 @@ static void take_text(struct scenario *s, struct call *call, struct answer *answ
 
 	look_text(string, &text);
 	rest = bytes_slice(&text);
-	call->got_text_bytes += rest.size;
+	answer->text_bytes += rest.size;
+	call->got_text_bytes = MAX(call->got_text_bytes, answer->text_bytes); /* A stream may repeat its text whole. */
 	while (rest.size && !s->broken)
 		rest = slice_after(rest, take_piece(s, call, answer, attempt, rest));
 	bytes_free(&text);

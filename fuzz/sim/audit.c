@@ -154,7 +154,7 @@ static int64_t least_estimate_nusd(const struct scenario *s, const struct call *
 {
 	enum { TOKEN_BYTES_MOST = 8, FRAME_TOKENS = 100, FILE_TOKENS_LEAST = 16000 };
 	const struct figures billed = invoice_figures(s, attempt);
-	size_t text_bytes = MIN(call->body_bytes - call->space_bytes, attempt->body_bytes);
+	size_t text_bytes = MIN(call->body_bytes - call->uncounted_bytes, attempt->body_bytes);
 	int64_t tokens = MAX((int64_t)text_bytes / TOKEN_BYTES_MOST - FRAME_TOKENS, 0);
 	struct figures least = {0};
 

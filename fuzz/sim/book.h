@@ -150,7 +150,7 @@ struct call {
 	bool of_other;             /* workspace */
 	uint32_t opened_by;        /* agents.h: the first call of its conversation */
 	bool has_file;             /* agents.h */
-	size_t space_bytes;        /* agents.h: of its body, which no provider counts in full */
+	size_t uncounted_bytes; /* of its body, which no provider counts in full: spaces, or turns before a summary */
 	bool may_grow;             /* agents.h: its provider may get much more than the client sent */
 	unsigned limit_tokens;     /* agents.h: the client's own; 0: none */
 	bool of_colleague;         /* conversations.h */

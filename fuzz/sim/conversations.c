@@ -106,6 +106,7 @@ void conversations_write_turn(struct scenario *s, struct call *call, struct byte
 {
 	enum { TOOL_BYTES = 16000 };
 	struct conversation_drawn *conversation = &s->conversations[pick(s, 0, CONVERSATIONS_MAX - 1)];
+	size_t turns_at;
 
 	add_turn(s, conversation, call);
 	call->of_colleague = chance(s, HALF / 4);
@@ -115,8 +116,12 @@ void conversations_write_turn(struct scenario *s, struct call *call, struct byte
 		model_terms[call->model].id);
 	write_letters(json, conversation->has_dense_tool ? DENSE : PLAIN, TOOL_BYTES);
 	bytes_add(json, SLICE("\"}}],\"messages\":["));
-	for (unsigned i = 0; i < conversation->turn_count; i++)
+	turns_at = json->size;
+	for (unsigned i = 0; i < conversation->turn_count; i++) {
+		if (conversation->turns[i].letter == SUMMARY)
+			call->uncounted_bytes = json->size - turns_at;
 		write_turn(&conversation->turns[i], i + 1 == conversation->turn_count, json);
+	}
 	bytes_add(json, SLICE("]"));
 }
 
