@@ -31,14 +31,15 @@ WAYS: list[list[dict[str, str]]] = [
     [{"service_tier": "ultrafast"}],
     [{"speed": "fast"}],
 ]
-STANDARD, PRIORITY, FLEX = 0, 1, 2
+STANDARD, PRIORITY, FLEX, ULTRAFAST = 0, 1, 2, 4
 # by_hand.yaml has another price for these, which are a provider and a name.
 CORRECTED = re.compile(
     r"mistral mistral-large-latest|bedrock openai\.gpt-5\.[45]|vertex gemini-2\.5-(pro\*?|flash(-latest|-preview-09-2025)?)"
     r"|bedrock \*?(us-gov\.|(eu|jp)\.amazon\.nova).*|openai gpt-4o(-mini)?-search-preview.*"
 )
-# At these providers, the catalog has rates for flex and priority where the package has none.
 CLOUDS = {"azure", "bedrock", "gemini", "vertex"}
+# For these ways, the catalog may have rates at these providers where the package has none.
+ADDED = {PRIORITY: CLOUDS, FLEX: CLOUDS, ULTRAFAST: {"openai", "bedrock"}}
 
 
 def plain(value: Any) -> Any:
@@ -130,7 +131,7 @@ def print_usages() -> None:
             usage["web_searches"] = 0  # The package has OpenAI's rate, and the catalog Bing's.
         moment = day + timedelta(seconds=draw.randrange(draw.choice([3, 400]) * 86400))
         usd = charge_usd(provider, name, usage, moment, way)
-        if way in (PRIORITY, FLEX) and provider in CLOUDS and usd == charge_usd(provider, name, usage, moment, STANDARD):
+        if provider in ADDED.get(way, ()) and usd == charge_usd(provider, name, usage, moment, STANDARD):
             way = STANDARD
         print(provider, name, int(moment.timestamp()), way, *usage.values(), round(usd * 10**9))
 

@@ -44,20 +44,25 @@ struct section {
 	json_ref openai; /* the provider whose ratios Azure's priority tier has; 0 or JSON_NONE: not this section's */
 };
 
-/* The clouds' priority tiers that the data lacks, as LiteLLM's table has them. */
+/* The tiers that the data lacks, as LiteLLM's table has them. A model gets the first that matches. */
 static const struct {
 	const char *provider, *models; /* in the data */
-	unsigned percent;              /* of the standard rates */
-} priority_tiers[] = {
-	{"google", "!*-live* !*-tts* !*-audio* !*-transcribe* gemini-2.5-* gemini-[3-9]*", 180},
+	struct genai_tier tier;
+} lacking_tiers[] = {
+	{"google", "!*-live* !*-tts* !*-audio* !*-transcribe* gemini-2.5-* gemini-[3-9]*",
+		{"priority", .percent = 180}},
 	{"aws",
 		"*amazon.nova-2-lite* *amazon.nova-2-pro* *amazon.nova-pr* *deepseek.v* *google.gemma-* *minimax.* "
 		"*mistral.devstral* *mistral.magistral* *mistral.ministral* *mistral.mistral-large-3* *mistral.voxtral* "
 		"*moonshot* *nvidia.* *gpt-oss* *qwen.* *writer.palmyra-vision* *xai.* *zai.*",
-		175},
+		{"priority", .percent = 175}},
+	{"openai", "gpt-6-astra gpt-6.1-sol", {"ultrafast", .percent = 600}},
+	{"aws", "*openai.gpt-6-astra *openai.gpt-6.1-sol", {"ultrafast", .percent = 600}},
+	{"aws", "*openai.gpt-6.2-astra",
+		{"ultrafast", .percent = 300, .later_percent = 600, .later_day = "2027-03-01"}},
 };
 
-static unsigned priority_percent_of(const struct section *section, const char *id)
+static struct genai_tier lacking_tier_of(const struct section *section, const char *id)
 {
 	struct genai_reader *reader = section->reader;
 	json_ref model =
@@ -65,12 +70,12 @@ static unsigned priority_percent_of(const struct section *section, const char *i
 
 	for (; model != JSON_NONE; model = json_next(reader->json, model))
 		if (slice_equal(chat_member_text(reader->json, model, SLICE("id")), slice_of_string(id)))
-			return genai_priority_percent(reader, model);
-	for (size_t i = 0; reader->rules.id && i < sizeof(priority_tiers) / sizeof(priority_tiers[0]); i++)
-		if (strcmp(priority_tiers[i].provider, reader->rules.id) == 0 &&
-			model_patterns_match(priority_tiers[i].models, id))
-			return priority_tiers[i].percent;
-	return 0;
+			return (struct genai_tier){"priority", .percent = genai_priority_percent(reader, model)};
+	for (size_t i = 0; reader->rules.id && i < sizeof(lacking_tiers) / sizeof(lacking_tiers[0]); i++)
+		if (strcmp(lacking_tiers[i].provider, reader->rules.id) == 0 &&
+			model_patterns_match(lacking_tiers[i].models, id))
+			return lacking_tiers[i].tier;
+	return (struct genai_tier){0};
 }
 
 static bool is_taken_earlier(const struct section *section, const char *id)
@@ -128,7 +133,7 @@ static void write_model(struct section *section, json_ref model, const char *id,
 	write_context_window(section, model);
 	section->reader->searches_at_bing =
 		slice_equal(slice_of_string(section->reader->rules.id), SLICE("azure")) && !strstr(id, "claude");
-	section->reader->priority_percent = priority_percent_of(section, id);
+	section->reader->tier = lacking_tier_of(section, id);
 	if (!genai_write_prices(section->reader, model, is_own, section->yaml)) {
 		section->yaml->size = row_start;
 		return;

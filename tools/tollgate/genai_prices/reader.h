@@ -5,6 +5,14 @@
 #include "route/providers/kinds/provider_kind.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 
+/* A service tier that a model has, and that the data may lack. */
+struct genai_tier {
+	const char *name;
+	unsigned percent;       /* of the standard rates; 0: there is no such tier */
+	unsigned later_percent; /* from `later_day` on */
+	const char *later_day;  /* NULL: no change is known */
+};
+
 struct genai_reader {
 	const struct json_parser *json;
 	struct genai_conversion *conversion;
@@ -12,8 +20,7 @@ struct genai_reader {
 	bool quiet;                /* the model is only being checked, or was read before */
 	struct genai_source rules; /* of the provider that is being written */
 	bool searches_at_bing;     /* the model that is being written does, though the data has OpenAI's rate */
-	unsigned
-		priority_percent; /* of that model's rates, if the data has no priority tier for it; 0: there is none */
+	struct genai_tier tier;    /* of that model; the data's own rates for it win */
 };
 
 /* reader.c. Only the first error is kept, so a walk may go on after one. Both return false. */

@@ -36,7 +36,7 @@ struct schedule {
 	unsigned count, way_count, variant_count;
 	struct entry entries[ENTRIES_MAX]; /* the first is a standard one */
 	struct named_way ways[WAYS_MAX];   /* likewise */
-	unsigned added_priority;           /* the place of that way, if the data lacks it; else STANDARD */
+	unsigned added_way;                /* the place of the reader's tier, if the data lacks it; else STANDARD */
 };
 
 struct moment {
@@ -240,13 +240,18 @@ static unsigned layers_at(const struct schedule *schedule, struct moment moment,
 	return count;
 }
 
+static unsigned tier_percent_on(const struct genai_tier *tier, const char *day)
+{
+	return tier->later_day && strcmp(day, tier->later_day) >= 0 ? tier->later_percent : tier->percent;
+}
+
 static void write_price_at(const struct schedule *schedule, struct moment moment, struct text *yaml)
 {
 	unsigned percent = moment.in_us ? schedule->reader->rules.us_percent : 100;
 	json_ref layers[ENTRIES_MAX];
 
-	if (moment.way != STANDARD && moment.way == schedule->added_priority)
-		percent = percent * schedule->reader->priority_percent / 100;
+	if (moment.way != STANDARD && moment.way == schedule->added_way)
+		percent = percent * tier_percent_on(&schedule->reader->tier, moment.day) / 100;
 	genai_write_price(schedule->reader, layers, layers_at(schedule, moment, layers), percent, yaml);
 }
 
@@ -283,9 +288,10 @@ static int next_minute(const struct schedule *schedule, int minute)
 }
 
 /* Returns NULL if no price begins after `day`. */
-static const char *next_day(const struct schedule *schedule, const char *day)
+static const char *next_day(const struct schedule *schedule, unsigned way, const char *day)
 {
-	const char *next = NULL;
+	const char *later = way != STANDARD && way == schedule->added_way ? schedule->reader->tier.later_day : NULL;
+	const char *next = later && strcmp(later, day) > 0 ? later : NULL;
 
 	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++)
 		if (strcmp(entry->since, day) > 0 && (!next || strcmp(entry->since, next) < 0))
@@ -320,7 +326,7 @@ static void write_day(struct schedule *schedule, struct moment moment, struct te
 static void write_ways(struct schedule *schedule, bool in_us, struct text *yaml)
 {
 	for (unsigned way = STANDARD; way < schedule->way_count; way++)
-		for (const char *day = schedule->reader->conversion->day; day; day = next_day(schedule, day))
+		for (const char *day = schedule->reader->conversion->day; day; day = next_day(schedule, way, day))
 			write_day(schedule, (struct moment){way, day, NO_MINUTE, in_us}, yaml);
 }
 
@@ -340,9 +346,10 @@ static bool read_schedule(struct schedule *schedule, json_ref model, bool with_w
 }
 
 /* Returns its place if the schedule lacked it, and otherwise STANDARD. */
-static unsigned add_priority(struct schedule *schedule)
+static unsigned add_tier(struct schedule *schedule, const char *name)
 {
-	const unsigned count = schedule->way_count, at = add_way(schedule, &priority);
+	const unsigned count = schedule->way_count,
+		       at = add_way(schedule, &(struct named_way){{slice_of_string(name)}});
 
 	return schedule->way_count > count ? at : STANDARD;
 }
@@ -378,8 +385,8 @@ bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_w
 
 	if (!read_schedule(&schedule, model, with_ways))
 		return false;
-	if (reader->priority_percent)
-		schedule.added_priority = add_priority(&schedule);
+	if (reader->tier.percent)
+		schedule.added_way = add_tier(&schedule, reader->tier.name);
 	write_price_at(&schedule, (struct moment){STANDARD, reader->conversion->day, NO_MINUTE, false}, yaml);
 	write_ways(&schedule, false, yaml);
 	if (with_ways && reader->rules.us_percent && !names_a_place(&schedule))

@@ -25,6 +25,11 @@ models:
   - { id: azure-mini, provider: azure, upstream_model: gpt-5-mini }
   - { id: gemini-pro, provider: gemini, upstream_model: gemini-3.1-pro-preview }
   - { id: gemma, provider: mantle, upstream_model: google.gemma-3-27b-it }
+  - { id: astra, provider: openai, upstream_model: gpt-6-astra }
+  - { id: sol, provider: openai, upstream_model: gpt-6.1-sol }
+  - { id: mantle-astra, provider: mantle, upstream_model: openai.gpt-6-astra }
+  - { id: mantle-sol, provider: mantle, upstream_model: openai.gpt-6.1-sol }
+  - { id: mantle-newer, provider: mantle, upstream_model: openai.gpt-6.2-astra }
   - { id: local, provider: own, price: { input: 1, cached_input: 0.1, output: 2 } }
   - { id: ranker, provider: own, price: { input: 1, output: 2 } }
   - { id: dated, provider: anthropic, upstream_model: claude-opus-5-5, price: { input: 4, output: 20 }, ${DATED} }
@@ -126,6 +131,24 @@ const tests = {
   async "a request may ask Azure for that tier under a budget"(world) {
     const request = [CHAT, chat("azure-gpt", { service_tier: "priority", max_tokens: 1000 }), { key: OTHER_KEY }];
     assert.deepEqual(await booked(world, completion("gpt-5.5", "priority"), ...request), [0.7, false]);
+  },
+
+  async "the tier ultrafast costs its own rates at OpenAI and Bedrock, and a budget allows it"(world) {
+    const service_tier = "ultrafast",
+      output = [{ type: "message", id: "m", role: "assistant", content: [{ type: "output_text", text: "Hi" }] }],
+      usage = { input_tokens: 50000, output_tokens: 1000 },
+      answer = [200, { id: "resp_1", object: "response", status: "completed", service_tier, output, usage }];
+    for (const key of [KEY, OTHER_KEY])
+      for (const [model, usd] of [
+        ["astra", 3.3],
+        ["sol", 0.66],
+        ["mantle-astra", 3.63],
+        ["mantle-sol", 0.726],
+        ["mantle-newer", Date.now() < Date.UTC(2027, 2, 1) ? 1.452 : 2.904],
+      ]) {
+        const body = { model, input: HELLO, max_output_tokens: 1000, service_tier };
+        assert.deepEqual(await booked(world, answer, "/v1/responses", body, { key }), [usd, false], model);
+      }
   },
 
   async "a written variant gets the rates that it leaves out"(world) {
