@@ -143,6 +143,8 @@ const struct mock_rule mock_gpt_chat_rules[] = {
 	{"tools", .models = "gpt-5.6|gpt-6",
 		.says = "Function tools are not supported for this model in /v1/chat/completions. Please use "
 			"/v1/responses instead."},
+	{"reasoning_effort", ONE_OF("none|minimal|low|medium|high|xhigh"), .models = "gpt-5.6|gpt-6",
+		.says = "This reasoning_effort is not supported for this model in /v1/chat/completions."},
 	{"reasoning_effort", ONE_OF("none"), .models = "gpt-5.4|gpt-5.5", .when = "tools.*",
 		.says = "Function tools with reasoning_effort are not supported for this model in "
 			"/v1/chat/completions. Please use /v1/responses instead."},

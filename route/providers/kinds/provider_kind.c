@@ -106,6 +106,9 @@ const struct dialect *dialect_of_call(const struct provider_settings *provider, 
 
 static bool wants_responses(const struct model_traits *traits, const struct chat *chat)
 {
+	/* The models that have this effort refuse it in Chat Completions, also without tools. */
+	if (traits->responses_api && traits->efforts & EFFORT_MAX && slice_equal(chat->effort, SLICE("max")))
+		return true;
 	if (traits->responses_api == RESPONSES_API_FOR_TOOLS_WITH_EFFORT)
 		return chat->tools && chat->effort.data && !slice_equal(chat->effort, SLICE("none"));
 	if (traits->responses_api == RESPONSES_API_FOR_TOOLS)

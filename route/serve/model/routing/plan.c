@@ -318,6 +318,22 @@ void plan_take_second_way(struct candidate *candidate)
 	candidate->second_way = SECOND_WAY_TAKEN;
 }
 
+/* A model's default effort decides the API as the client's would, though it is added only when the body is written. */
+static const struct dialect *dialect_with_defaults(const struct candidate *candidate, const struct chat *chat)
+{
+	static const char member[] = "\"reasoning_effort\":\"";
+	const char *defaults = candidate->model->defaults.chat, *effort = defaults ? strstr(defaults, member) : NULL;
+	struct chat completed;
+
+	if (effort && (!chat->effort.data || chat->thinking.implies_effort)) {
+		effort += strlen(member);
+		completed = *chat;
+		completed.effort = slice_of(effort, strcspn(effort, "\""));
+		chat = &completed;
+	}
+	return dialect_of_chat(candidate->provider, candidate->deployment, chat);
+}
+
 /* Some of OpenAI's models take certain chats through the Responses API alone, and only that API has a web search. */
 static void choose_dialect(struct model_call *call, struct candidate *candidate)
 {
@@ -327,7 +343,7 @@ static void choose_dialect(struct model_call *call, struct candidate *candidate)
 		choose_bedrock_api(call, candidate);
 	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) &&
 		payload->request->dialect != &dialect_responses && recall_chat(call))
-		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
+		candidate->dialect = dialect_with_defaults(candidate, payload->chat);
 	if (payload->api == API_MESSAGES && candidate->dialect->chat == &chat_openai && recall_chat(call) &&
 		payload->chat->needs & CHAT_WEB_SEARCH)
 		candidate->dialect =

@@ -53,6 +53,8 @@ ${served("mantle", "qwen.qwen3-32b")}
   - { id: own-limit, provider: aws, upstream_model: ${OPUS}, defaults: { inferenceConfig: { maxTokens: 9000 } } }
   - { id: own-effort, provider: gemini, upstream_model: gemini-2.5-flash, defaults: { generationConfig: { thinkingConfig: { thinkingBudget: 512 } } } }
   - { id: own-none, provider: openai, upstream_model: gpt-5.5, defaults: { reasoning: { effort: none } } }
+  - { id: own-max, provider: openai, upstream_model: gpt-6.2-sol, defaults: { reasoning_effort: max } }
+  - { id: own-high, provider: openai, upstream_model: gpt-5.5, defaults: { temperature: 1, reasoning_effort: high } }
   - id: opus-or-haiku
     deployments: [{ provider: aws, upstream_model: ${OPUS} }, { provider: aws, upstream_model: "${HAIKU}", weight: 0 }]
   - { id: without-profile, provider: aws, upstream_model: anthropic.claude-opus-5-5, fallback: [opus] }
@@ -154,6 +156,42 @@ const tests = {
     await sent(world, "chat", "openai/gpt-7-astra", { tools: [{ type: "function", function: OWN_TOOL }] });
     assert.equal(world.calls[0].path, "/v1/responses");
     assert.equal((await sent(world, "chat", "openai/gpt-7-astra", { stop: ["END"] })).stop, undefined);
+  },
+
+  async "GPT gets the effort max through Responses, since Chat Completions refuses it"(world) {
+    const wayOf = async (...call) => [effortOf(await sent(world, ...call)), world.calls[0].path];
+    const asking = {
+      chat: (effort) => ({ reasoning_effort: effort }),
+      messages: (effort) => ({ thinking: { type: "adaptive" }, output_config: { effort } }),
+    };
+    for (const [api, more] of Object.entries(asking)) {
+      for (const name of ["gpt-5.6-sol", "gpt-6-luna", ...ALWAYS_REASONING]) {
+        assert.deepEqual(await wayOf(api, `openai/${name}`, more("max")), ["max", "/v1/responses"], `${api} ${name}`);
+        assert.deepEqual(await wayOf(api, `openai/${name}`, more("xhigh")), ["xhigh", "/v1/chat/completions"]);
+      }
+      assert.deepEqual(await wayOf(api, "openai/gpt-5.5", more("max")), ["xhigh", "/v1/chat/completions"]);
+    }
+    assert.deepEqual(await wayOf("chat", "own-max", {}), ["max", "/v1/responses"]);
+    assert.deepEqual(await wayOf("chat", "own-max", asking.chat("low")), ["low", "/v1/chat/completions"]);
+  },
+
+  async "GPT-5.5 gets tools with an effort through Responses, also if the effort is a default"(world) {
+    const chat = { tools: [{ type: "function", function: OWN_TOOL }] },
+      messages = { tools: [{ name: "f", input_schema: SCHEMA }] };
+    for (const [api, model, more, effort, path] of [
+      ["chat", "own-high", chat, "high", "/v1/responses"],
+      ["messages", "own-high", messages, "high", "/v1/responses"],
+      ["chat", "own-high", { ...chat, reasoning_effort: "none" }, "none", "/v1/chat/completions"],
+      ["chat", "own-high", {}, "high", "/v1/chat/completions"],
+      [
+        "messages",
+        "openai/gpt-5.5",
+        { ...messages, thinking: { type: "adaptive" } },
+        undefined,
+        "/v1/chat/completions",
+      ],
+    ])
+      assert.deepEqual([effortOf(await sent(world, api, model, more)), world.calls[0].path], [effort, path], api);
   },
 
   async "a model that samples at the effort none keeps `temperature` there, and only there"(world) {
