@@ -159,7 +159,7 @@ static double percent_of(const struct run *run, int64_t amount)
  */
 static void check_held(struct run *run, unsigned look, int64_t reservation)
 {
-	const unsigned ahead_count = run->audit.world->estimates;
+	const unsigned ahead_count = reservation > run->audit.bound / 100;
 	struct audit *audit = &run->audit;
 	struct machine *machines = audit->world->machines;
 	int64_t held[NODES], beyond[NODES];

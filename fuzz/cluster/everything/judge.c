@@ -183,19 +183,27 @@ static int64_t least_estimate_nusd(const struct order *order)
 	return MIN(order->billed_nusd, price_nusd(PROMPT_TOKENS_LEAST, delivered_bytes(order) / BYTES_A_TOKEN));
 }
 
-/* The part of its bill that it must have reserved or booked. ../estimates.c judges the rest of an estimated call. */
+/* A budget that goes by estimates reserves only a part of a long answer. ../estimates.c judges the rest. */
+static int64_t reserved_part_nusd(const struct order *order, int64_t answer_nusd)
+{
+	if (!order->history->world->estimates || order->payer == PAYER_BALANCE)
+		return answer_nusd;
+	return MAX(MIN(answer_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS)), answer_nusd / 2);
+}
+
+/* The part of its bill that it must have reserved or booked. A repeat that ends well has reserved as a first attempt.
+ */
 static int64_t covered_nusd(const struct order *order)
 {
 	bool lacks_count = order->hang_ups || order->cut_by_stop || (!order->interrupted && !order->done_ns);
+	int64_t least_nusd = least_estimate_nusd(order);
 
 	if (order->kind != ORDER_BATCH && !is_exact(order) && lacks_count)
-		return least_estimate_nusd(order);
+		return least_nusd && order->done_ns && !order->fails ? reserved_part_nusd(order, least_nusd)
+								     : least_nusd;
 	if (!order->history->world->estimates || order->payer == PAYER_BALANCE || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
-	if (!order->billed_nusd || !is_exact(order))
-		return least_estimate_nusd(order);
-	return MAX(MIN(order->billed_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS)),
-		order->billed_nusd / 2);
+	return order->billed_nusd && is_exact(order) ? reserved_part_nusd(order, order->billed_nusd) : least_nusd;
 }
 
 /* A forfeit lets that money be spent again which its node had spent without the others knowing. */
