@@ -6,6 +6,8 @@
 
 #include "route/admin/recommendations/change.h"
 #include "route/routing/deployments/model_index.h"
+#include "tools/tollgate/config/in_force.h"
+#include "tools/tollgate/config/setting.h"
 
 enum { ESCAPED_BYTES = 6, PATH_BYTES = 1024 };
 
@@ -167,6 +169,57 @@ static void undeclare_model(struct job *job, struct slice undo)
 		(void)yaml_take_back(&job->patch, &entry, slice_of(undo.data, 1));
 }
 
+/* ---- a value that carries over from a stored team or workspace ---- */
+
+static bool is_written(struct job *job, struct slice path)
+{
+	const struct config_node *node = yaml_read(&job->patch, false);
+
+	while (node && path.size) {
+		const struct config_entry *entry = change_step(node, slice_cut(&path, ' '));
+
+		node = entry ? entry->value : NULL;
+	}
+	return node;
+}
+
+/* NULL data: `path` is not made of the names of fields. */
+static struct slice print_in_force(struct job *job, const struct tenant *tenant, struct slice path)
+{
+	struct setting_scratch scratch = setting_scratch_make(&job->edit->memory);
+	struct setting at = {
+		schema_find(tenant_shapes[tenant->kind].schema, slice_cut(&path, ' ')), (const char *)&tenant->item};
+
+	while (at.field && path.size && setting_has_members(at))
+		at = (struct setting){schema_find(at.field->object, slice_cut(&path, ' ')), at.base + at.field->offset};
+	return at.field && !path.size && !job->edit->memory.failed ? setting_print(at, &scratch.one) : SLICE_NONE;
+}
+
+/* Removing a line gives the default, and not the stored value. So that value gets a line for the undo to return to. */
+static bool write_carried(struct job *job)
+{
+	struct tenant_tables stored = in_force_fetch_stored(job->edit->editor->node);
+	struct slice lines = slice_of_string(job->change->settings);
+	struct text unused = edit_text(job->edit, sizeof(job->change->undo));
+	struct change_setting setting;
+	struct yaml_setting placed;
+	struct in_force in_force;
+	bool good = in_force_make(&in_force, job->snapshot->settings, &stored);
+	const struct tenant *tenant =
+		good ? in_force_find(&in_force, (enum tenant_kind)job->change->target, slice_of_string(job->change->id))
+		     : NULL;
+
+	while (good && tenant && change_next(&lines, &setting)) {
+		setting.value = print_in_force(job, tenant, setting.path);
+		if (setting.value.data && !setting.append)
+			good = place_setting(job, &setting, &placed) &&
+			       (is_written(job, placed.path) || yaml_put(&job->patch, &placed, &unused));
+	}
+	in_force_fini(&in_force);
+	tenant_tables_fini(&stored);
+	return good;
+}
+
 /* ---- the new text ---- */
 
 static bool make(struct job *job, struct text *undo)
@@ -176,6 +229,8 @@ static bool make(struct job *job, struct text *undo)
 	struct yaml_setting placed;
 	bool made = job->change->target != TARGET_MODEL || declare_model(job, undo);
 
+	if (job->change->target == TARGET_TEAM || job->change->target == TARGET_WORKSPACE)
+		made = write_carried(job);
 	text_char(undo, CHANGE_UNDO_END);
 	while (made && change_next(&lines, &setting)) {
 		made = place_setting(job, &setting, &placed) && yaml_put(&job->patch, &placed, undo);

@@ -248,7 +248,24 @@ const visitedAgain = {
   },
 };
 
+const carried = {
+  async "undoing a raise gives a declared team the budget back that it had carried over"(world) {
+    const amount = async () => (await admin(world, "GET", "/teams/t")).budget.monthly_usd;
+    await world.startAt("2027-03-18T12:00:00Z");
+    await admin(world, "POST", "/teams", { id: "t", budget: { monthly_usd: 1 } });
+    await call(world, (await admin(world, "POST", "/keys", { name: "k", team: "t" })).secret, "large", 6);
+    world.config += "teams: [{ id: t }]\n";
+    await world.startAt("2027-03-20T00:01:00Z");
+    const [raise] = await ofKind(world, "budget_runs_out");
+    assert.equal((await decide(world, raise, "apply")).http, 200);
+    assert.ok((await amount()) > 1);
+    assert.equal((await decide(world, raise, "undo")).http, 200);
+    assert.equal(await amount(), 1);
+  },
+};
+
 export const suites = [
+  { name: "recommendations, carried over", open: (build) => openDated(build, configuration), tests: carried },
   { name: "recommendations, again", open: openWeek, tests: visitedAgain },
   { name: "recommendations", open, tests },
   clusterSuite("recommendations, cluster", {}, clustered),
