@@ -116,8 +116,11 @@ const TYPES_OF_KIND: Record<string, TypeName[]> = {
   vertex: ["google", "api_key_file"],
 };
 
+/** Its credential has a region, which the routes of Setup do not take. */
+export const isAtAws = (kind?: string) => TYPES_OF_KIND[kind ?? ""] === AT_AWS;
+
 const regionFields = (kind?: string): Field[] =>
-  TYPES_OF_KIND[kind ?? ""] === AT_AWS ? [{ path: "region", label: "AWS region", hint: "Such as eu-west-1" }] : [];
+  isAtAws(kind) ? [{ path: "region", label: "AWS region", hint: "Such as eu-west-1" }] : [];
 
 /** The form of a new credential. `choice` picks the type, and `source` is set for an identity. */
 export function newCredential(kind: string | undefined, edits: Edits) {

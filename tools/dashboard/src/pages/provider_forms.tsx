@@ -19,7 +19,7 @@ import {
   setOrRemove,
   tryProvider,
 } from "../lib/config";
-import { API_KEY, newCredential, storedFields, typeOf } from "../lib/credentials";
+import { API_KEY, isAtAws, newCredential, storedFields, typeOf } from "../lib/credentials";
 import { useDraft } from "../lib/drafts";
 import { type Edits, type Field, applyEdits } from "../lib/fields";
 import { sentence } from "../lib/format";
@@ -107,9 +107,9 @@ function providerForm(services: Service[], edits: Edits) {
   const service = services.find(({ name }) => name === edits.service) ?? services[0];
   const kind = service?.kind;
   const credential = newCredential(kind, edits);
-  const { isKey } = credential;
-  // Only the test completes a URL, or knows that of a service without a kind of its own.
-  const url = isKey
+  // Only Setup's test completes a URL, or knows that of a service without a kind of its own.
+  const testsAsSetup = credential.isKey && !isAtAws(kind);
+  const url = testsAsSetup
     ? urlField(service?.needs_base_url)
     : {
         ...urlField(service?.needs_base_url || kind === "openai_compatible"),
@@ -123,14 +123,14 @@ function providerForm(services: Service[], edits: Edits) {
     ...credential.fields.map((field) => (field === API_KEY ? { ...field, required: service?.needs_key } : field)),
     { path: "all", label: "Serve all its models", kind: "flag" },
   ];
-  return { service, kind, credential, own, fields };
+  return { service, kind, credential, own, fields, testsAsSetup };
 }
 
 function NewProvider({ config, services, onDone }: { config: Config; services: Service[]; onDone: () => void }) {
   const start = { service: services[0]?.name, all: true };
   const draft = useDraft("provider", (edits) => providerForm(services, edits).fields, start);
   const { edits } = draft;
-  const { service, kind, credential, own, fields } = providerForm(services, edits);
+  const { service, kind, credential, own, fields, testsAsSetup } = providerForm(services, edits);
   const { isKey, fromCaller } = credential;
 
   // Another kind has other types of credential.
@@ -151,13 +151,13 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
     if (config.providers.some((each) => each.name === name))
       throw new ApiError(`There is already a provider named ${name}. Choose another name.`, 0, "name");
     const first = withPath(applyEdits(credential.fields, edits), "identity.source", credential.source);
-    const base_url = isKey ? await test(first.api_key, place.base_url) : place.base_url;
+    const base_url = testsAsSetup ? await test(first.api_key, place.base_url) : place.base_url;
     const credentials = isKey && !first.api_key ? [] : [{ ...first, from_caller: fromCaller }];
     const replacesDemo = me.value?.first_run && config.providers.some((each) => each.name === "demo");
     const changes: Change[] = [
       { op: "add", path: ["providers"], value: pruned({ name, kind, ...place, base_url, credentials }) },
     ];
-    if (!isKey && !fromCaller) await requirePassed(await tryProvider({ provider: name, changes }), "Add anyway");
+    if (!testsAsSetup && !fromCaller) await requirePassed(await tryProvider({ provider: name, changes }), "Add anyway");
     const { all } = applyEdits(fields, edits, start);
     if (all) changes.push({ op: "add", path: ["models"], value: { id: `${name}/*`, provider: name } });
     if (replacesDemo) changes.push(...removeProvider("demo", config, await allModels()));

@@ -4,6 +4,7 @@ import { Fields, Form, editing, submitting } from "../components/form";
 import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Code } from "../components/values";
 import { ask, change, signIn } from "../lib/api";
+import { isAtAws } from "../lib/credentials";
 import { asCurl } from "../lib/curl";
 import { type Draft, useDraft } from "../lib/drafts";
 import { type Edits, applyEdits } from "../lib/fields";
@@ -17,12 +18,13 @@ type Tested = Trial & { body: object };
 /** It outlasts a reload, and goes when its user leaves the page. */
 const firstCall = stored<{ model: string; key: string }>("first_call");
 
-function useProviderDraft(services: Service[]) {
+function useProviderDraft(services: Service[], start: object) {
   const serviceOf = (edits: Edits) => services.find(({ name }) => name === edits.service) ?? services[0];
-  return useDraft("provider", (edits) => serviceFields(services, serviceOf(edits)));
+  return useDraft("provider", (edits) => serviceFields(services, serviceOf(edits)), start);
 }
 
-function Provider({ draft, first, onTrial }: { draft: Draft; first?: Service; onTrial: (trial?: Tested) => void }) {
+/** The form shows `start` and sends it, so that a key goes only to the provider that its user saw. */
+function Provider({ draft, start, onTrial }: { draft: Draft; start: object; onTrial: (trial?: Tested) => void }) {
   const { fields, edits, task } = draft;
 
   function edit(next: Edits) {
@@ -34,7 +36,7 @@ function Provider({ draft, first, onTrial }: { draft: Draft; first?: Service; on
     const body = applyEdits(
       fields.filter(({ path }) => edits[path]),
       edits,
-      { service: first?.name },
+      start,
     );
     const trial = await ask<Trial>("POST", "/admin/setup/test", { body });
     if (!trial.ok) throw new Error(trial.error ?? "The test failed.");
@@ -43,7 +45,7 @@ function Provider({ draft, first, onTrial }: { draft: Draft; first?: Service; on
 
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(test))}>
-      <Fields {...editing(draft)} disabled={task.busy} onEdits={edit} />
+      <Fields {...editing(draft)} object={start} disabled={task.busy} onEdits={edit} />
       <Failure error={task.error} />
       <div>
         <button class="primary" aria-disabled={task.busy}>
@@ -74,7 +76,9 @@ export function Setup() {
   );
   const [trial, setTrial] = useState<Tested>();
   const [saved, setSaved] = useState(false);
-  const draft = useProviderDraft(setup.data?.services ?? []);
+  const services = setup.data?.services.filter(({ kind }) => !isAtAws(kind)) ?? [];
+  const start = { service: services[0]?.name };
+  const draft = useProviderDraft(services, start);
   useEffect(() => () => void (firstCall.value = undefined), []);
 
   async function save() {
@@ -95,7 +99,7 @@ export function Setup() {
         <FirstCall of={firstCall.value} />
       ) : (
         <Loaded from={setup}>
-          {({ first_run, writable, reason, services }) =>
+          {({ first_run, writable, reason }) =>
             !first_run ? (
               <Notice>
                 This gateway has a provider. Add more on the page <a href="/ui/providers">Providers</a>.
@@ -107,9 +111,9 @@ export function Setup() {
                   title="1. Test a provider's key"
                   about="The test lists the provider's models, which costs nothing."
                 >
-                  <Provider draft={draft} first={services[0]} onTrial={setTrial} />
+                  <Provider draft={draft} start={start} onTrial={setTrial} />
                   <small>
-                    Add Vertex AI, or a provider with a cloud identity or AWS keys, on the page{" "}
+                    Add Amazon Bedrock, Vertex AI, or a provider with a cloud identity, on the page{" "}
                     <a href="/ui/providers">Providers</a>.
                   </small>
                 </Card>
