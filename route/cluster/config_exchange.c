@@ -9,6 +9,7 @@
 #include "route/cluster/config_exchange.h"
 
 #include "core/text.h"
+#include "route/cluster/confirmation.h"
 #include "route/cluster/internal.h"
 #include "route/cluster/record_classes.h"
 #include "store/sealed.h"
@@ -211,7 +212,7 @@ static void survey(struct config_exchange *exchange, const struct gossip *gossip
 			exchange->holder = member->is.id;
 		}
 		view->confirming |= shares && behind && !member->draining && state.refused_id != view->checked_id;
-		if (member->state != GOSSIP_LEFT && (!shares || behind))
+		if (confirmation_is_owed(exchange->cluster, member) && (!shares || behind))
 			note_unconfirmed(&names, member);
 	}
 	view->unconfirmed[names.size] = '\0';

@@ -9,7 +9,10 @@
 
 bool confirmation_is_awaited(const struct gossip *gossip, uint64_t seq); /* from a live member */
 
+/* False for a member that has left or was declared lost, since it serves nobody. */
+bool confirmation_is_owed(const struct cluster *cluster, const struct gossip_member *member);
+
 /* The names of those that lack it, as JSON with commas between. The caller frees it. NULL: out of memory. */
-char *confirmation_list_missing(const struct gossip *gossip, uint64_t seq);
+char *confirmation_list_missing(const struct cluster *cluster, uint64_t seq);
 
 #endif

@@ -53,6 +53,7 @@ static void print_member(struct text *json, const struct cluster *cluster, const
 	json_put_nonempty(json, "state", gossip_state_names[member->state]);
 	json_put_bool(json, "draining", member->draining);
 	json_put_bool(json, "stopped", cluster_has_stopped(cluster, member->is.id));
+	json_put_bool(json, "lost", member->state == GOSSIP_DEAD && cluster_is_declared_lost(cluster, member));
 	json_put_bool(json, "bridge", member->bridge);
 	json_put_text(json, "version", member->is.version[0] ? identity_version(&member->is) : SLICE_NONE);
 	json_put_u64(json, "lag", cluster_lag(cluster->gossip, member->is.id));

@@ -389,7 +389,7 @@ static struct fanout *make_fanout(struct request *request)
 	fanout->path = request->argument.data ? request->http->head.path : request->route->path;
 	fanout->limit = ROWS_ALL;
 	for (unsigned i = 0; i < count; i++)
-		if (i == 0 || members[i]->state != CLUSTER_LEFT)
+		if (i == 0 || !cluster_member_is_gone(members[i]))
 			fanout->sources[fanout->count++] = (struct source){.fanout = fanout, .member = members[i]};
 	return fanout;
 }

@@ -1,4 +1,5 @@
 /* See service.h. */
+#include "route/cluster/confirmation.h"
 #include "route/cluster/lifecycle.h"
 #include "route/cluster/origin.h"
 #include "route/cluster/voters.h"
@@ -142,8 +143,8 @@ static bool awaits_members(struct escrow_move *move)
 	for (size_t i = 1; i < gossip_member_count(gossip) && move->unconfirmed_count < GOSSIP_MEMBERS_MAX; i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 
-		if (member->state == GOSSIP_LEFT || member->is.id == move->rehome.lost ||
-			gossip_confirmed(gossip, member->is.id, move->barrier))
+		if (!confirmation_is_owed(move->service->options.cluster, member) ||
+			member->is.id == move->rehome.lost || gossip_confirmed(gossip, member->is.id, move->barrier))
 			continue;
 		move->unconfirmed[move->unconfirmed_count++] = member->is.id;
 		awaits |= gossip_is_live(member);

@@ -186,7 +186,7 @@ static bool take_unshared(struct budget_states *states, struct budget_state *cop
 
 static void answer_reset(struct limit_reset *reset)
 {
-	reset->unconfirmed = confirmation_list_missing(cluster_gossip(reset->book->cluster), reset->seq);
+	reset->unconfirmed = confirmation_list_missing(reset->book->cluster, reset->seq);
 	reset->applied &= reset->unconfirmed != NULL;
 	limit_reset_reply(reset);
 }

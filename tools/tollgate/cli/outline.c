@@ -132,7 +132,6 @@ void outline_print(const struct json_parser *p, json_ref container, FILE *to)
 
 struct comparison {
 	const struct json_parser *before, *after;
-	const char *ignored_member;
 	struct slice path[JSON_DEPTH_MAX];
 	unsigned change_count;
 	FILE *to;
@@ -159,6 +158,11 @@ static void print_change(struct comparison *c, json_ref old, json_ref new, unsig
 	c->change_count++;
 }
 
+static bool is_setting(struct slice member)
+{
+	return !slice_equal(member, SLICE("updated_at")) && !slice_equal(member, SLICE("unconfirmed"));
+}
+
 /* One of the two may be JSON_NONE. */
 static void compare(struct comparison *c, json_ref old, json_ref new, unsigned depth)
 {
@@ -170,7 +174,7 @@ static void compare(struct comparison *c, json_ref old, json_ref new, unsigned d
 	}
 	for (json_ref member = json_first(c->after, new); member != JSON_NONE; member = json_next(c->after, member)) {
 		c->path[depth] = json_key(c->after, member);
-		if (depth || !slice_equal(c->path[depth], slice_of_string(c->ignored_member)))
+		if (depth || is_setting(c->path[depth]))
 			compare(c, json_member(c->before, old, c->path[depth]), member, depth + 1);
 	}
 	for (json_ref member = json_first(c->before, old); member != JSON_NONE; member = json_next(c->before, member)) {
@@ -180,10 +184,9 @@ static void compare(struct comparison *c, json_ref old, json_ref new, unsigned d
 	}
 }
 
-unsigned outline_print_changes(
-	const struct json_parser *before, const struct json_parser *after, const char *ignored_member, FILE *to)
+unsigned outline_print_changes(const struct json_parser *before, const struct json_parser *after, FILE *to)
 {
-	struct comparison comparison = {before, after, ignored_member, .to = to};
+	struct comparison comparison = {before, after, .to = to};
 
 	compare(&comparison, 0, 0, 0);
 	return comparison.change_count;

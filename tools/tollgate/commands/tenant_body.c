@@ -216,7 +216,7 @@ bool tenant_update(struct client *client, const struct arguments *arguments, con
 	good = tenant_ask(client, arguments, "PATCH", path, NULL);
 	if (good && !compares)
 		client_show(client, 0);
-	else if (good && !outline_print_changes(before.parser, client->parser, "updated_at", stdout))
+	else if (good && !outline_print_changes(before.parser, client->parser, stdout))
 		puts("Nothing has changed.");
 	if (opened)
 		client_close(&before);

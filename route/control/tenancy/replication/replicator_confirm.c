@@ -18,7 +18,7 @@ void replicator_answer_confirmed(struct replicator *replicator)
 			confirmation_is_awaited(gossip, replication->seq))
 			return;
 		list_remove(&ask->link);
-		replication->unconfirmed = confirmation_list_missing(gossip, replication->seq);
+		replication->unconfirmed = confirmation_list_missing(replicator->cluster, replication->seq);
 		if (!replication->unconfirmed)
 			tenancy_refuse_not_everywhere(ask);
 		shard_post(ask->shard, &ask->letter, cluster_thread(replicator->cluster));

@@ -6,7 +6,7 @@ interface Status {
   enabled: boolean;
   node: string;
   shared_config?: boolean;
-  members: { node: string; state: string }[];
+  members: { node: string; state: string; lost?: boolean }[];
 }
 
 /** `what` is the subject of a sentence, with its verb. */
@@ -36,7 +36,7 @@ export function ChangeReach() {
 /** For sums of what each member reported last. */
 export function SilentMembers({ what = "spend" }: { what?: string }) {
   const { data, error } = useGet<Status>("/admin/cluster");
-  const silent = data?.members.filter(({ state }) => state === "suspect" || state === "dead");
+  const silent = data?.members.filter(({ state, lost }) => state === "suspect" || (state === "dead" && !lost));
   if (!silent?.length) return <Failure error={error} />;
   return (
     <Notice tone="warn">

@@ -18,6 +18,7 @@ interface Member {
   address?: string;
   draining?: boolean;
   stopped?: boolean;
+  lost?: boolean;
   bridge?: boolean;
   rtt_ms?: number | null;
   clock_offset_ms?: number;
@@ -67,10 +68,11 @@ const COLUMNS: Column<Member>[] = [
   { title: "Node", cell: ({ node, address }) => <Named name={node} detail={address} />, sortBy: ({ node }) => node },
   {
     title: "State",
-    cell: ({ state, draining, stopped, bridge }) => (
+    cell: ({ state, draining, stopped, lost, bridge }) => (
       <div class="badges">
         <State of={stopped && state !== "left" ? "stopped" : state} />
         {draining && !stopped && <Badge tone="warn">draining</Badge>}
+        {lost && <Badge>declared lost</Badge>}
         {bridge && <Badge>bridge</Badge>}
       </div>
     ),
@@ -121,7 +123,7 @@ function pastNotice(past: PastAlarm) {
 
 function overview(status: Status) {
   const { enabled, node, members, problems = [], past_alarms = [], voters, takeover, rights } = status;
-  const present = members.filter(({ state }) => state !== "left");
+  const present = members.filter(({ state, lost }) => state !== "left" && !lost);
   const leave = (
     <FormOpener
       label="Leave"

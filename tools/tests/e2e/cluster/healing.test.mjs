@@ -5,7 +5,7 @@ import { openBatchProvider } from "../support/batch_provider.mjs";
 import { upstream } from "../support/batch_world.mjs";
 import { call, rightsOf, served, withMoney } from "../support/cluster_money.mjs";
 import { PATIENCE_MS, ringKey, withCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, eventually, until } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, eventually, run, until } from "../support/harness.mjs";
 
 const APP = "app-key",
   LONG = [128000, { stream: true }];
@@ -197,6 +197,52 @@ const tests = {
         "the alarm, which no vote of its own ends",
       );
       assert.equal((await votersAt(n1)).length, 2);
+    }),
+
+  "a replaced node that is declared lost is waited for no longer, and its spend still counts": ({ build }) =>
+    withBudget(build, { ...VOTERS, cluster: { shared_config: true } }, async (cluster) => {
+      const [n1, n2, n3] = cluster.nodes,
+        old = await idOf(n3);
+      const spent = async () => (await n1.admin("GET", "/admin/spend?by=key")).json.data;
+      let round = 0;
+      async function namedAt(node) {
+        const id = `t${++round}`,
+          { version } = (await node.admin("GET", "/admin/config")).json,
+          changes = [{ op: "set", path: ["refusal_note"], value: id }];
+        return [
+          (await node.admin("GET", "/admin/audit")).json.unanswered,
+          (await node.admin("DELETE", "/admin/cache")).json.unanswered,
+          (await node.admin("POST", "/admin/teams", { id })).json.unconfirmed,
+          (await node.admin("PATCH", "/admin/config", { version, changes })).json.unconfirmed,
+        ].map(String);
+      }
+      await served(n3, APP, 100);
+      const before = await spent();
+      await n3.stop();
+      fs.rmSync(n3.store, { recursive: true });
+      await seenDead(n1, old);
+      await n3.start();
+      await allVote(cluster.nodes);
+      await cluster.voting();
+      assert.deepEqual(await namedAt(n1), ["n3", "n3", "n3", "n3"]);
+      const env = { TOLLGATE_URL: n1.base, TOLLGATE_MASTER_KEY: MASTER_KEY };
+      const update = await run(`${build}/tollgate`, ["teams", "update", "t1", "--tag", "a=b"], env);
+      assert.match(update.stderr, /not confirmed by: "n3"/);
+      assert.doesNotMatch(update.stdout, /unconfirmed/);
+
+      assert.equal((await n1.admin("POST", "/admin/cluster/rehome", { lost: old })).status, 200);
+      for (const node of [n1, n2]) await until(async () => !(await namedAt(node)).join(""), "no node is named");
+      assert.deepEqual(
+        (await n1.admin("POST", "/admin/cluster/rehome", { workspace: "default" })).json.unconfirmed,
+        [],
+      );
+      assert.deepEqual(
+        (await n1.status()).members.flatMap(({ id, lost }) => (lost ? id : [])),
+        [old],
+      );
+      assert.deepEqual(await spent(), before);
+      const lacking = await n1.admin("GET", "/admin/spend/breakdown?by=key&then=model");
+      assert.deepEqual(lacking.json.unanswered, ["n3"], "a sum that needs its receipts says that it lacks them");
     }),
 
   "after two lost volumes, an alarm lasts until three nodes vote again": ({ build }) =>
