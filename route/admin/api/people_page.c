@@ -283,6 +283,12 @@ static void print_window(const struct view *view, const struct model_budget_sett
 	text_char(json, '}');
 }
 
+static bool is_blocked_by_scim(const struct view *view)
+{
+	return view->workspace &&
+	       scim_blocks_in(&view->page->request->snapshot->keys->people.scim, view->id, view->workspace->id);
+}
+
 /* Whether their calls are refused in the workspace, or in the team that the row is about. Without one, in any team. */
 static bool is_disabled(const struct view *view)
 {
@@ -293,7 +299,7 @@ static bool is_disabled(const struct view *view)
 	const struct person_place place = {view->workspace_id, view->id, SLICE_NONE};
 	const struct person_settings *own = people_find(people, place);
 
-	if ((own && own->disabled) || (view->workspace && scim_blocks_in(&people->scim, view->id, view->workspace->id)))
+	if ((own && own->disabled) || is_blocked_by_scim(view))
 		return true;
 	for (own = people_after(people, place);
 		own && is_wanted(place.workspace, own->workspace) && is_wanted(place.user, own->user);
@@ -375,6 +381,8 @@ static void print_person(const struct people_page *page, const struct entry *ent
 	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
 	json_put_time_or_null(json, "last_seen", view.seen->last_ns);
 	json_put_string(json, "status", is_disabled(&view) ? "disabled" : "active");
+	if (is_blocked_by_scim(&view))
+		json_put_bool(json, "blocked_by_scim", true);
 	tenant_print_person_settings(own, request->received_wall_ns, json);
 	json_put_string(json, "source", person_source_names[view.terms.budget_source]);
 	print_in_force(&view, json);

@@ -9,6 +9,7 @@
 #include "route/cluster/members.h"
 #include "route/control/tenancy/references.h"
 #include "route/outputs/sinks/sinks.h"
+#include "route/outputs/telemetry/telemetry.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/offload.h"
 #include "route/settings/sinks.h"
@@ -35,12 +36,16 @@ static void print_totals(const struct services *services, struct text *text)
 	json_put_u64(text, "upstream_connections", CALL_SHARDS_SUM(services, worker.metrics.upstream_connections));
 }
 
-static void print_store(const struct services *services, struct text *text)
+static void print_store(const struct services *services, const struct settings *settings, struct text *text)
 {
+	const struct process_metrics *process = &services->telemetry->process;
 	struct store_counts counts = store_counts(services->store);
 
 	json_put_object(text, "store");
 	json_put_bool(text, "writable", store_writable(services->store));
+	json_put_bool(text, "disk_short",
+		metric_get(&process->disk_bytes) &&
+			metric_get(&process->disk_free_bytes) <= settings->disk_reserve_bytes);
 	json_put_u64(text, "receipts", counts.receipts);
 	json_put_u64(text, "groups", counts.groups);
 	json_put_u64(text, "bytes", counts.bytes);
@@ -110,7 +115,7 @@ static void print_status(const struct request *request, struct text *text)
 		print_dead_nodes(services->cluster, text);
 	print_failing_sinks(services->sinks, &settings->telemetry, text);
 	settings_from_print(request->snapshot, text);
-	print_store(services, text);
+	print_store(services, settings, text);
 	weekly_print_status(services->admin.weekly, text);
 }
 

@@ -137,8 +137,8 @@ static const struct error_code of_access[] = {
 	{"disabled_api_key", BY_OPERATOR, "The key has been disabled.", AS_BEFORE},
 	{"invalid_token", BY_OPERATOR, "The token does not meet the rules of a configured issuer.", AS_BEFORE},
 	{"expired_token", BY_OPERATOR, "The token has passed the expiry that its issuer gave it.", AS_BEFORE},
-	{"user_disabled", BY_OPERATOR, "An admin has disabled this person.", "403",
-		"Ask an admin to enable this [person](#people)."},
+	{"user_disabled", BY_OPERATOR, "An admin or SCIM has disabled this person.", "403",
+		"Enable this [person](#people), at the issuer if they are `blocked_by_scim`."},
 	{"key_missing", BY_OPERATOR, "No rule maps this token or certificate to a key.", "403",
 		"The sign-in token is valid, but maps to no virtual key. Add a rule to the issuer's `keys`, or "
 		"create the team that the message names."},

@@ -126,6 +126,11 @@ static bool update_person(
 	client_copy(client, 0, "team", person->team, sizeof(person->team));
 	client->quiet = true;
 	warn_if_unseen(client, path, person);
+	if (client_find(client, 0, "blocked_by_scim") != JSON_NONE)
+		terminal_format_line(stderr,
+			"tollgate: warning: your identity provider has deactivated \"%s\" by SCIM, so their calls get 403 "
+			"until it activates them again.",
+			person->id);
 	if (person_budget_changes(arguments))
 		person_budget_tell(client, arguments, person);
 	return true;

@@ -133,7 +133,7 @@ Operations:
           cluster: [string -- A section or a field that the cluster's shared version sets.]
           store: [string -- A field that the admin API has set or a kind of object that it has made.]
           edit_ignored?: boolean -- The file has an edit of shared sections that is not in force.
-        store?: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
+        store?: { writable: boolean, disk_short: boolean -- The free space is down to `disk_reserve_bytes`., receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
         recommendations?: { open: integer -- When they were last looked for., weekly_run_at: time | null }
     GET /admin/live:
       id: watchLive
@@ -349,6 +349,7 @@ Cluster:
       address?: string
       draining?: boolean
       stopped?: boolean
+      lost?: boolean -- It is dead, and was declared lost.
       bridge?: boolean
       rtt_ms?: number | null
       clock_offset_ms?: number

@@ -183,6 +183,7 @@ Tenants:
       team: string | null -- That of their last receipt.
       last_seen: time | null
       status: =active | =disabled -- In the workspace or in that team.
+      blocked_by_scim?: boolean -- Their issuer has deactivated them, and only it can lift that.
       source: =own | =own_in_team | =team | =workspace | null -- The first that gives them an amount.
       in_force: [{ field: string -- Of a budget or of limits., match?: string -- Of a model budget., value: number, source: =own | =own_in_team | =team | =workspace }]
       windows: [PersonWindow]

@@ -27,6 +27,7 @@ type Source = "own" | "own_in_team" | "team" | "workspace";
 
 export interface Person extends Who, OwnSettings {
   status: "active" | "disabled"; // wherever that was set
+  blocked_by_scim?: true;
   last_seen: string | null;
   in_force: { field: string; match?: string; value: Nusd | number; source: Source }[];
   windows: Window[];

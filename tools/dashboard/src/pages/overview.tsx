@@ -24,7 +24,7 @@ import { pageUrl, param, setParams, withQuery } from "../lib/router";
 import { may, me } from "../lib/session";
 import { boundTo, useTenants } from "../lib/tenants";
 import { fromClock, inUtc, toClock, zoneWords } from "../lib/zone";
-import { DeadReferences, type Deployments, Outages, useDeployments } from "./overview_outages";
+import { type Deployments, Outages, StatusWarnings, useDeployments } from "./overview_outages";
 import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf, widestBudget } from "./overview_troubles";
 
 const SPENDERS_SHOWN = 5;
@@ -250,7 +250,7 @@ export function Overview() {
       }
     >
       <Outages from={deployments} />
-      <DeadReferences />
+      <StatusWarnings />
       {month.absent.length > 0 && (
         <Notice>
           Spend is counted by the days of UTC for now, and includes the last totals that came from{" "}

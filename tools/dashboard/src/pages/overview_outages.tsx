@@ -1,4 +1,5 @@
-// The top of the overview: which providers are down or paused, which credentials are rejected, and which settings name what is gone.
+// The top of the overview: which providers are down or paused, which credentials are rejected, whether the disk is
+// full, and which settings name what is gone.
 import { ProviderWords } from "../components/cause";
 import { Failure } from "../components/layout";
 import { Banner } from "../components/refusal";
@@ -78,13 +79,34 @@ interface DeadReference extends Record<"kind" | "id" | "field" | "target" | "mis
   name: string | null;
 }
 
-export function DeadReferences() {
-  const status = useGet<{ dead_references?: DeadReference[] }>("/admin/status");
+interface Status {
+  node: string;
+  store?: { writable: boolean; disk_short: boolean };
+  dead_references?: DeadReference[];
+}
+
+function StoreWarning({ node, store }: Status) {
+  if (store?.writable === false)
+    return (
+      <Banner tone="bad" title={`The store of ${node} cannot write`}>
+        Its calls get 503. Its log has the cause, which is usually a full disk: free some space, or enlarge it.
+      </Banner>
+    );
+  return store?.disk_short ? (
+    <Banner tone="warn" title={`The disk of ${node} is nearly full`}>
+      It stores no more content, and calls get 503 when it is full. Enlarge it, or lower retention.receipts_days.
+    </Banner>
+  ) : null;
+}
+
+export function StatusWarnings() {
+  const status = useGet<Status>("/admin/status");
   const dead = status.data?.dead_references ?? [];
   const sentence = ({ kind, id, name, field, target, missing }: DeadReference) =>
     `The ${kind} ${kind === "project" && name ? `${id}/${name}` : (name ?? id)} has the ${target} ${missing} in ${field}. `;
   return (
     <div class="stack outages" aria-busy={status.loading}>
+      {status.data && <StoreWarning {...status.data} />}
       {dead.length > 0 && (
         <Banner tone="warn" title="Settings name something that is gone">
           {dead.slice(0, DEAD_SHOWN).map(sentence)}

@@ -126,7 +126,12 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
       <div class="stack" aria-busy={loading || owned.loading || refusals.loading || others.loading}>
         <Failure error={refusals.error ?? others.error} />
         {others.data?.map(otherId)}
-        {person.status === "disabled" && (
+        {person.blocked_by_scim && (
+          <Banner tone="warn" title="Your identity provider has deactivated this person">
+            Their requests get 403 until it activates them again by SCIM. No setting here lifts that.
+          </Banner>
+        )}
+        {person.status === "disabled" && (!person.blocked_by_scim || own?.disabled || inTeam?.disabled) && (
           <Banner tone="warn" title={`This person is disabled${own?.disabled ? "" : " in their team"}`}>
             Their requests get 403. They work again once that is changed in the settings below.
           </Banner>
