@@ -90,17 +90,19 @@ void *heap_table(size_t bytes)
 	return memset(table, 0, before);
 }
 
-void heap_move(char *to, char *from, size_t bytes)
+size_t heap_step_bytes(const char *memory, size_t bytes)
 {
-	enum { STEP_BYTES = 2 << 20 }; /* a huge page */
+	size_t step_bytes = HUGE_PAGE_BYTES - (uintptr_t)memory % HUGE_PAGE_BYTES;
 
-	for (size_t size; bytes; to += size, from += size, bytes -= size) {
-		size = STEP_BYTES - (uintptr_t)from % STEP_BYTES;
-		size = size < bytes ? size : bytes;
-		memcpy(to, from, size);
-		if (size == STEP_BYTES)
-			drop_pages(from, size);
-	}
+	return step_bytes < bytes ? step_bytes : bytes;
+}
+
+void heap_discard(const char *memory, size_t bytes)
+{
+	size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)memory % page_bytes;
+
+	if (bytes >= before + page_bytes)
+		drop_pages((char *)(uintptr_t)memory + before, (bytes - before) / page_bytes * page_bytes);
 }
 
 void heap_settle(void)

@@ -25,8 +25,14 @@ bool heap_mappings_are_limited(void);
  */
 void *heap_table(size_t bytes);
 
-/* Copies the bytes. Of several MiB, it gives the pages of `from` back as it goes, so that they are not held twice. */
-void heap_move(char *to, char *from, size_t bytes);
+/*
+ * Whoever copies several MiB for the last time reads them in steps and discards each, so that they are not held twice.
+ * A step ends with a huge page. Discarding gives the whole pages among the bytes back to the system.
+ */
+enum { HUGE_PAGE_BYTES = 2 << 20 };
+enum { HEAP_DISCARD_LEAST_BYTES = 4 << 20 }; /* below it, new pages would cost more than the memory is worth */
+size_t heap_step_bytes(const char *memory, size_t bytes);
+void heap_discard(const char *memory, size_t bytes);
 
 /* Gives back what a single task, such as start-up, took and freed. */
 void heap_settle(void);

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-enum { HUGE_PAGE_BYTES = 2 << 20, HUGE_KEPT_FACTOR = 3 };
+enum { HUGE_KEPT_FACTOR = 3 };
 
 struct large_block {
 	struct large_block *next;

@@ -52,11 +52,21 @@ static bool move_to_arena(struct attempt *attempt, size_t capacity)
 	return true;
 }
 
+/* A large part fills its last huge page, which takes all its memory at the first byte. */
+static size_t part_capacity(size_t least_bytes)
+{
+	enum { HEADERS_BYTES = 4096 };
+
+	if (least_bytes < HUGE_PAGE_BYTES)
+		return least_bytes;
+	return roundup(least_bytes + HEADERS_BYTES, HUGE_PAGE_BYTES) - HEADERS_BYTES;
+}
+
 /* Starts a new part of a body of unknown length, since growing one buffer would copy a large body on the shard. */
 static bool begin_part(struct attempt *attempt, size_t least_bytes)
 {
 	struct collected *collected = &attempt->collected;
-	size_t capacity = collected->before_bytes + collected->body.size + least_bytes;
+	size_t capacity = part_capacity(collected->before_bytes + collected->body.size + least_bytes);
 	struct collected *before =
 		arena_alloc(&attempt->request->arena, sizeof(*before) + capacity + BUFFER_PADDING_BYTES);
 
@@ -142,6 +152,20 @@ bool collect_detach(struct attempt *attempt)
 
 /* ---- reading: results as in struct reading ---- */
 
+/* The parts go in their order, so that only one huge page of `whole` is half filled at a time. */
+/* NOLINTNEXTLINE(misc-no-recursion): each part doubles the size, so they are few */
+static void move_parts(char *whole, const struct collected *part, bool discards)
+{
+	if (part->before)
+		move_parts(whole, part->before, discards);
+	for (size_t at = 0, step; at < part->body.size; at += step) {
+		step = heap_step_bytes(part->body.data + at, part->body.size - at);
+		memcpy(whole + part->before_bytes + at, part->body.data + at, step);
+		if (discards)
+			heap_discard(part->body.data + at, step);
+	}
+}
+
 static int join_parts(struct attempt *attempt)
 {
 	struct collected *collected = &attempt->collected;
@@ -150,8 +174,7 @@ static int join_parts(struct attempt *attempt)
 
 	if (!whole)
 		return -ENOMEM;
-	for (const struct collected *part = collected; part; part = part->before)
-		heap_move(whole + part->before_bytes, (char *)(uintptr_t)part->body.data, part->body.size);
+	move_parts(whole, collected, size >= HEAP_DISCARD_LEAST_BYTES);
 	memset(whole + size, 0, BUFFER_PADDING_BYTES);
 	*collected = (struct collected){.body = slice_of(whole, size), .capacity = size};
 	return 0;

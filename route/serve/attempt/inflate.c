@@ -1,6 +1,7 @@
 /* A whole answer that was collected as gzip. It is inflated twice: the first time tells how much memory it needs. */
 #include "route/serve/attempt/internal.h"
 
+#include "core/heap.h"
 #include "route/serve/attempt/inflation.h"
 
 #include <errno.h>
@@ -32,14 +33,21 @@ static int measure(struct attempt *attempt, size_t max_bytes, size_t *bytes)
 static int replace_body(struct attempt *attempt, size_t bytes)
 {
 	char *memory = arena_alloc(&attempt->request->arena, bytes + BUFFER_PADDING_BYTES);
-	struct slice input = attempt->collected.body;
+	struct slice body = attempt->collected.body;
 	struct text plain = text_over(memory, bytes);
+	int err = memory ? 0 : -ENOMEM;
 
 	gzip_reset(attempt->inflation->gzip);
-	if (!memory ||
-		/* Damage is ignored here, since measure() has reported it. */
-		gzip_inflate(attempt->inflation->gzip, &input, &plain) == -ENOMEM)
-		return -ENOMEM;
+	for (size_t at = 0, step; !err && at < body.size; at += step) {
+		struct slice input = slice_of(body.data + at, heap_step_bytes(body.data + at, body.size - at));
+
+		step = input.size;
+		err = gzip_inflate(attempt->inflation->gzip, &input, &plain);
+		if (body.size >= HEAP_DISCARD_LEAST_BYTES)
+			heap_discard(body.data + at, step);
+	}
+	if (err == -ENOMEM) /* Damage is ignored here, since measure() has reported it. */
+		return err;
 	memset(memory + plain.size, 0, BUFFER_PADDING_BYTES);
 	attempt->collected = (struct collected){.body = text_slice(&plain), .capacity = bytes};
 	attempt->inflation = NULL;
