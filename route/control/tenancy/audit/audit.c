@@ -300,6 +300,17 @@ static bool is_within_bounds(const struct audit_page *page)
 	return slice_equal(kind, SLICE("team")) && covers(page, object);
 }
 
+/* Most rows need no parsing: one without escapes has each of its strings as it is. */
+static bool may_be_wanted(const struct audit_page *page, struct slice row)
+{
+	const struct slice wanted[] = {page->object, page->action, page->workspace};
+
+	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
+		if (wanted[i].size && !slice_contains(row, wanted[i]))
+			return slice_contains(row, SLICE("\\"));
+	return true;
+}
+
 static bool tell_page(void *context, struct slice id, struct slice row)
 {
 	struct audit_page *page = context;
@@ -317,6 +328,9 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	progress->looked_at++;
 	page->rows++;
 	page->bytes += row.size;
+	memcpy(progress->last, id.data, ULID_TEXT_BYTES);
+	if (!may_be_wanted(page, row))
+		return true;
 	parsed = parse_row(page->tenancy->json, row, &copy);
 	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted(page, page->action, SLICE("action")) &&
 		is_of_wanted_object(page) && is_by_wanted_actor(page) && is_in_wanted_time(page) &&
@@ -325,7 +339,6 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 		progress->shown++;
 	}
 	free(copy.data);
-	memcpy(progress->last, id.data, ULID_TEXT_BYTES);
 	page->failed = page->failed || !parsed;
 	return !page->text.full;
 }

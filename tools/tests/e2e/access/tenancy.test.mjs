@@ -339,6 +339,15 @@ const roles = {
     assert.deepEqual(await ask(world, far.secret), ["401 invalid_api_key"], "a token is no key");
   },
 
+  async "the audit log finds an object by its whole name, also one that JSON escapes"(world) {
+    const names = ["sought", "sought too", 'sought "quoted" \\ é'], ids = [];
+    for (const name of names) ids.push((await made(world, "/admin/keys", { name })).id);
+    for (const [i, name] of names.entries()) {
+      const { data } = await changed(world, "GET", `/admin/audit?action=key.create&object=${encodeURIComponent(name)}`);
+      assert.deepEqual(data.map(({ object }) => object), [ids[i]]);
+    }
+  },
+
   async "the audit log says who changed what"(world) {
     const developer = await made(world, "/admin/tokens", { name: "=dev \"1\"", role: "developer" });
     const key = await made(world, "/admin/keys", { name: "audited" }, developer.secret);
