@@ -149,24 +149,30 @@ void series_count_usage(struct series_figures *figures, const struct usage *usag
 }
 
 /* The figures are nothing but counters. */
-static void add_figures(struct series_figures *sum, const struct series_figures *one)
+static void add_figures(struct series_figures *sum, const struct series_figures *one, struct series_part part)
 {
-	for (size_t at = 0; at < sizeof(*sum); at += sizeof(metric))
+	for (size_t at = part.from; at < part.to; at += sizeof(metric))
 		metric_add((void *)((char *)sum + at), metric_get((const void *)((const char *)one + at)));
 }
 
 const struct series_name *model_series_next(
 	const struct model_series *series, unsigned *position, struct series_figures *sum)
 {
+	return model_series_next_part(series, position, (struct series_part){0, sizeof(*sum)}, sum);
+}
+
+const struct series_name *model_series_next_part(
+	const struct model_series *series, unsigned *position, struct series_part part, struct series_figures *sum)
+{
 	while (*position <= OTHER) {
 		unsigned slot = (*position)++;
 
 		if (!atomic_load(&series->named[slot]))
 			continue;
-		memset(sum, 0, sizeof(*sum));
+		memset((char *)sum + part.from, 0, part.to - part.from);
 		for (unsigned shard = 0; shard < series->shard_count; shard++)
 			if (atomic_load(&series->shards[shard].used[slot]))
-				add_figures(sum, &series->shards[shard].figures[slot]);
+				add_figures(sum, &series->shards[shard].figures[slot], part);
 		return &series->names[slot];
 	}
 	return NULL;

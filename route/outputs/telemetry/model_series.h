@@ -64,6 +64,14 @@ static inline void series_record(struct series_histogram *histogram, const uint6
 /* Walks the series, from *position 0 until NULL, and adds up each one's figures over the shards. */
 const struct series_name *model_series_next(
 	const struct model_series *series, unsigned *position, struct series_figures *sum);
+
+/* The same for only these bytes of the figures. It leaves the rest of `sum` as it is. */
+struct series_part {
+	size_t from, to;
+};
+const struct series_name *model_series_next_part(
+	const struct model_series *series, unsigned *position, struct series_part part, struct series_figures *sum);
+
 uint64_t series_count(const struct series_histogram *histogram);
 
 void model_series_print(const struct model_series *series, struct text *prometheus);
