@@ -4,7 +4,6 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { measure } from "./measure.mjs";
 import { openClock, openCounter } from "./meters.mjs";
-import { stage } from "./stage.mjs";
 import { lineOf, tableOf } from "./table.mjs";
 
 const USAGE = "usage: bench/breadth/run BUILD [--seed N] [--scale FACTOR] [--instructions] [--list] [NAME-PART...]";
@@ -36,8 +35,9 @@ if (values.list) {
   process.exit(0);
 }
 
+const sizeOf = ({ size }, isLarge) => Math.ceil(size * scale) * (isLarge ? LARGE : 1);
 const meter = values.instructions ? openCounter() : openClock();
-const results = new Map(rows.map((row) => [row, { row }]));
+const results = new Map(rows.map((row) => [row, { row, size: sizeOf(row, true) }]));
 const print = console.log;
 console.log = console.error; // The tests' library tells what it does, and the standard output is for the table.
 
@@ -47,26 +47,28 @@ function fail(row, error) {
   console.error(`${row.name}: ${error.stack.slice(0, 1000)}`);
 }
 
-async function measureScene(together, isLarge) {
-  const sizeOf = ({ size }) => Math.ceil(size * scale) * (isLarge ? LARGE : 1);
-  for (const row of together) results.get(row).size = sizeOf(row);
-  const world = await together[0].scene({ build: path.resolve(build), size: sizeOf(together[0]), seed });
-  for (const row of together) {
-    await measure(meter, row, world, { size: sizeOf(row), seed, isLarge }).then(
-      (figures) => Object.assign(results.get(row), figures),
-      (error) => fail(row, error),
-    );
-    if (isLarge) console.error(lineOf(results.get(row)));
-  }
+async function measureScene(together, sizes) {
+  const world = await together[0].scene({ build: path.resolve(build), size: sizeOf(together[0], sizes[0]), seed });
+  for (const row of together)
+    for (const isLarge of sizes) {
+      const size = sizeOf(row, isLarge);
+      await measure(meter, row, world, { size, seed, isLarge }).then(
+        (figures) => Object.assign(results.get(row), figures),
+        (error) => fail(row, error),
+      );
+      if (isLarge) console.error(lineOf(results.get(row)));
+    }
   await world.close();
 }
 
-// A row of calls has a gateway of its own only for the sake of its memory, and a start under valgrind is slow.
-const isShared = (scene) => scene.isShared || (values.instructions && scene === stage);
+// A row of calls has gateways of its own only for the sake of its memory, and a start under valgrind is slow.
+const opensOnce = (scene) => values.instructions && scene.fitsAnySize;
 
-for (const together of Map.groupBy(rows, (row) => (isShared(row.scene) ? row.scene : row)).values())
-  for (const isLarge of [false, true])
-    await measureScene(together, isLarge).catch((error) => together.forEach((row) => fail(row, error)));
+for (const together of Map.groupBy(rows, (row) =>
+  row.scene.isShared || opensOnce(row.scene) ? row.scene : row,
+).values())
+  for (const sizes of opensOnce(together[0].scene) ? [[false, true]] : [[false], [true]])
+    await measureScene(together, sizes).catch((error) => together.forEach((row) => fail(row, error)));
 meter.close();
 print(`Costs are in ${meter.unit}, with the seed ${seed}.\n\n${tableOf([...results.values()])}`);
 process.exit();

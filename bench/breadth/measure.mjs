@@ -26,7 +26,9 @@ function bind(meter, { before, run }, world, input) {
     });
     return own[0] === undefined || meter.unit !== "ms" ? cost / repeats : median(own);
   }
-  return { prepare, once, round, repeatsMax: before ? 1 : REPEATS_MAX };
+  // Only the clock needs the cost of this round, and counting is slow.
+  const warmUp = () => (meter.unit === "ms" ? round(1) : prepare().then(once));
+  return { prepare, once, round, warmUp, repeatsMax: before ? 1 : REPEATS_MAX };
 }
 
 // The first round has only warmed up.
@@ -53,14 +55,14 @@ export async function measure(meter, row, world, { size, seed, isLarge }) {
   const input = await row.input?.(world, { size, random: randomOf(seed) });
   const operation = bind(meter, row, world, input);
   let first;
-  const memory = await memoryOf(async () => (first = await operation.round(1)));
+  const memory = await memoryOf(async () => (first = await operation.warmUp()));
   const cost = await costOf(meter, operation, first);
   if (!isLarge) return { small: cost };
   const floor = row.floor && bind(meter, row.floor, world, input);
   return {
     large: cost,
     passedBytes: input?.passedBytes,
-    floor: floor && (await costOf(meter, floor, await floor.round(1))),
+    floor: floor && (await costOf(meter, floor, await floor.warmUp())),
     ...(meter.unit === "ms" && { ...memory, holdMs: await holdOf(operation, cost) }),
   };
 }

@@ -82,7 +82,8 @@ function settingsOf(origin, secureOrigin, folder) {
 }
 
 // `extend(settings, world)` may add to both.
-export const stageWith = (extend) => (drawn) => stage(drawn, extend);
+export const stageWith = (extend) => Object.assign((drawn) => stage(drawn, extend), { fitsAnySize: true });
+stage.fitsAnySize = true;
 
 export function stage({ build }, extend) {
   return openGateway(build, async (world) => {

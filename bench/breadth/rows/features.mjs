@@ -1,7 +1,7 @@
 // What the gateway does around a chat: schemas, stored conversations, policies and hooks.
 import { claude, completion, whole } from "../../../tools/tests/e2e/support/scripted.mjs";
 import { ask, inParallel } from "../ask.mjs";
-import { UNGUARDED, call, row, stageWith } from "../stage.mjs";
+import { UNGUARDED, call, row, stage, stageWith } from "../stage.mjs";
 import { chatOf, fresh, prose, times, user, words } from "../texts.mjs";
 import { HELLO } from "./chats.mjs";
 
@@ -116,7 +116,7 @@ const hooked = stageWith(({ keys }, { origin }) =>
 let calls = 0;
 const IDEMPOTENT = (world, input) => call(world, { ...input, headers: { "idempotency-key": `call-${calls++}` } });
 
-const tableAlone = stageWith(({ cache }) => (cache.semantic.encoder_file = "none"));
+const tableAlone = (drawn) => stage(drawn, ({ cache }) => (cache.semantic.encoder_file = "none"));
 
 async function unlike(count, random, world) {
   const question = () =>
@@ -131,7 +131,8 @@ async function unlike(count, random, world) {
 }
 
 const catalog = ({ build, size }) =>
-  stageWith(({ models }) => models.push(...times(size, (n) => ({ ...models[0], id: `model-${n}` }))))({ build });
+  stage({ build }, ({ models }) => models.push(...times(size, (n) => ({ ...models[0], id: `model-${n}` }))));
+catalog.isShared = true;
 const listing = (name, path) =>
   row(name, 100, "models", () => ({ method: "GET", path, expected: /model-/ }), { scene: catalog, floor: undefined });
 
