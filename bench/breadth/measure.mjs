@@ -1,5 +1,6 @@
 // Measures one row of rows/ at one size. README.md describes a row.
 import { holdMsOf, memoryOf, sum } from "./meters.mjs";
+import { HOLD_MS_MAX } from "./table.mjs";
 
 const ROUNDS_MAX = 5,
   ROUNDS_MS = 600, // no further round begins after so much processor time
@@ -47,7 +48,7 @@ async function holdOf({ prepare, once }, cost) {
   do {
     await prepare();
     holds.push(await holdMsOf(once));
-  } while (holds.length < HOLDS && holds.length * cost < ROUNDS_MS && holds.at(-1) > 1);
+  } while (holds.length < HOLDS && holds.at(-1) > (holds.length * cost < ROUNDS_MS ? 1 : HOLD_MS_MAX));
   return Math.min(...holds);
 }
 

@@ -1,7 +1,7 @@
 // The results as a table, the worst ratio first.
 const GROWTH_MAX = 15, // of instructions, for ten times the input
-  COPIES_MAX = 1.5, // of a response that only passes
-  HOLD_MS_MAX = 5;
+  COPIES_MAX = 1.5; // of a response that only passes
+export const HOLD_MS_MAX = 5;
 
 const figure = (number) => (Number.isFinite(number) ? number.toFixed(number < 1 ? 2 : number < 20 ? 1 : 0) : "");
 const marked = (number, most) => (number > most ? `**${figure(number)}**` : figure(number));
