@@ -99,25 +99,74 @@ static void add_value(struct text *json, enum form form, const char *text)
 	}
 }
 
-/* `text` is GLOB=USD. `null` adds nothing, and so empties the list. */
-static void add_model_budget(struct text *json, const char *text)
+/* `text` is GLOB=USD. */
+static struct slice match_of(const char *text)
 {
 	const char *equals = strrchr(text, '=');
 
-	if (strcmp(text, "null") == 0)
-		return;
+	return slice_of(text, equals ? (size_t)(equals - text) : strlen(text));
+}
+
+static bool names_match(const struct arguments *arguments, const char *option, struct slice match)
+{
+	for (unsigned i = 0; i < arguments->count; i++)
+		if (strcmp(arguments->given[i].option->name, option) == 0 &&
+			slice_equal(match_of(arguments->given[i].value), match))
+			return true;
+	return false;
+}
+
+/* The entry keeps its other windows, and goes when it has no amount left. `entry` begins the stored list. */
+static void add_model_budget(struct text *json, const char *text, const struct client *stored, json_ref entry)
+{
+	static const char *const windows[] = {"daily_usd", "weekly_usd"};
+	const struct slice match = match_of(text);
+	const size_t begin = json->size;
+	bool goes = strcmp(text + match.size, "=null") == 0;
+
+	while (entry != JSON_NONE && !slice_equal(client_text(stored, entry, "match"), match))
+		entry = json_next(stored->parser, entry);
 	json_put_object(json, NULL);
-	json_put_text(json, "match", slice_of(text, equals ? (size_t)(equals - text) : strlen(text)));
-	if (equals)
-		add_value(json_put(json, "monthly_usd"), FORM_PLAIN, equals + 1);
+	json_put_text(json, "match", match);
+	if (text[match.size])
+		add_value(json_put(json, "monthly_usd"), FORM_PLAIN, text + match.size + 1);
+	for (size_t i = 0; entry != JSON_NONE && i < sizeof(windows) / sizeof(windows[0]); i++) {
+		if (client_find(stored, entry, windows[i]) == JSON_NONE)
+			continue;
+		text_add(json_put(json, windows[i]), client_text(stored, entry, windows[i]));
+		goes = false;
+	}
 	text_char(json, '}');
+	if (goes)
+		json->size = begin;
+}
+
+/* A PATCH replaces a list, so the stored entries that the options do not name are sent back. `null` drops them all. */
+static void add_model_budgets(
+	const struct arguments *arguments, const struct member *member, const struct client *stored, struct text *json)
+{
+	char path[64];
+	json_ref first = JSON_NONE;
+
+	snprintf(path, sizeof(path), "%s.%s", member->part, member->name);
+	if (stored && !names_match(arguments, member->option, SLICE("null")))
+		first = client_first(stored, 0, path);
+	json_put_array(json, member->name);
+	for (json_ref at = first; at != JSON_NONE; at = json_next(stored->parser, at))
+		if (!names_match(arguments, member->option, client_text(stored, at, "match")))
+			text_add(json_put(json, NULL), json_raw(stored->parser, at));
+	for (unsigned i = 0; i < arguments->count; i++)
+		if (strcmp(arguments->given[i].option->name, member->option) == 0 &&
+			strcmp(arguments->given[i].value, "null") != 0)
+			add_model_budget(json, arguments->given[i].value, stored, first);
+	text_char(json, ']');
 }
 
 /* Writes all values of one member. For a form that takes a single value, the last one counts. */
 static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
 {
 	enum form form = members[member].form;
-	bool many = form == FORM_LIST || form == FORM_PAIRS || form == FORM_MODEL_BUDGETS;
+	bool many = form == FORM_LIST || form == FORM_PAIRS;
 	const char *last = "";
 
 	json_put(json, members[member].name);
@@ -127,9 +176,7 @@ static void add_member(const struct arguments *arguments, unsigned member, struc
 		if (strcmp(arguments->given[i].option->name, members[member].option) != 0)
 			continue;
 		last = arguments->given[i].value;
-		if (form == FORM_MODEL_BUDGETS)
-			add_model_budget(json, last);
-		else if (many)
+		if (many)
 			add_value(json_put(json, NULL), form, last);
 	}
 	if (many)
@@ -151,7 +198,8 @@ static void close_part(const char *part, struct text *json)
 }
 
 /* Members of a part are adjacent in the table. */
-static void add_members(const struct arguments *arguments, unsigned first, unsigned end, struct text *json)
+static void add_members(
+	const struct arguments *arguments, const struct client *stored, unsigned first, unsigned end, struct text *json)
 {
 	const char *part = NULL;
 
@@ -163,7 +211,10 @@ static void add_members(const struct arguments *arguments, unsigned first, unsig
 			part = members[m].part;
 			open_part(part, json);
 		}
-		add_member(arguments, m, json);
+		if (members[m].form == FORM_MODEL_BUDGETS)
+			add_model_budgets(arguments, &members[m], stored, json);
+		else
+			add_member(arguments, m, json);
 	}
 	close_part(part, json);
 }
@@ -176,17 +227,19 @@ static bool is_any_given(const struct arguments *arguments, unsigned first)
 	return false;
 }
 
-static bool print_body(const struct arguments *arguments, const char *id, struct text *json)
+/* `stored` has the object as it is now, or is NULL. */
+static bool print_body(
+	const struct arguments *arguments, const struct client *stored, const char *id, struct text *json)
 {
 	unsigned own_count = arguments->command == &command_teams ? MEMBERS - PEOPLE_KEY_MEMBERS : MEMBERS;
 
 	text_char(json, '{');
 	if (id)
 		json_put_string(json, "id", id);
-	add_members(arguments, 0, own_count, json);
+	add_members(arguments, stored, 0, own_count, json);
 	if (is_any_given(arguments, own_count)) {
 		json_put_object(json, "people_key");
-		add_members(arguments, own_count, MEMBERS, json);
+		add_members(arguments, stored, own_count, MEMBERS, json);
 		text_char(json, '}');
 	}
 	text_char(json, '}');
@@ -196,12 +249,37 @@ static bool print_body(const struct arguments *arguments, const char *id, struct
 	return !json->full;
 }
 
+static bool has_model_budgets(const struct arguments *arguments)
+{
+	for (unsigned m = 0; m < MEMBERS; m++)
+		if (members[m].form == FORM_MODEL_BUDGETS && argument(arguments, members[m].option))
+			return true;
+	return false;
+}
+
+/* A person can get settings before the gateway knows them, so 404 is left to the PATCH. */
+static bool read_stored(struct client *client, const char *path)
+{
+	const bool quiet = client->quiet;
+	bool good;
+
+	client->quiet = true;
+	good = client_get(client, path) || client->answer.status == 404;
+	client->quiet = quiet;
+	if (!good)
+		client_print_error(client);
+	return good;
+}
+
 bool tenant_ask(
 	struct client *client, const struct arguments *arguments, const char *method, const char *path, const char *id)
 {
+	const bool merges = strcmp(method, "PATCH") == 0 && has_model_budgets(arguments);
 	LOCAL_TEXT(json, BODY_BYTES);
 
-	return print_body(arguments, id, &json) &&
+	if (merges && !read_stored(client, path))
+		return false;
+	return print_body(arguments, merges && client->answer.status == 200 ? client : NULL, id, &json) &&
 	       client_ask(client, method, path, words_contain("POST PATCH", method) ? json.data : NULL);
 }
 

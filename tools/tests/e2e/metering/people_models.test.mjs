@@ -125,6 +125,34 @@ const alone = {
     assert.equal(await billOf(world, OPS, as("cy")), 1100, "only the budget for all models is left");
   },
 
+  async "a command that sets one model's amount leaves the others as they are"({ node, build }) {
+    const env = { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY },
+      models = [
+        { match: RARE, monthly_usd: 0 },
+        { match: BIG, daily_usd: 0.5, monthly_usd: 2 },
+      ];
+    await change(node, "POST", "/admin/teams", { id: "listed", users: { budget: { models } } });
+    await setPerson(node, "listed?team=listed", { budget: { models } });
+    for (const command of [
+      ["teams", "update", "listed", "--user-model-monthly-usd"],
+      ["people", "update", "listed", "--team", "listed", "--model-monthly-usd"],
+    ]) {
+      const set = async (value) => {
+        const { code, stdout, stderr } = await run(`${build}/tollgate`, [...command, value, "--json"], env);
+        assert.equal(code, 0, stderr);
+        const { users, budget } = JSON.parse(stdout);
+        return ((users?.budget ?? budget)?.models ?? []).map((each) => [each.match, each.daily_usd, each.monthly_usd]);
+      };
+      const rare = [RARE, null, 0],
+        small = [SMALL, null, 3];
+      assert.deepEqual(await set(`${SMALL}=3`), [rare, [BIG, 0.5, 2], small]);
+      assert.deepEqual(await set(`${BIG}=4`), [rare, small, [BIG, 0.5, 4]]);
+      assert.deepEqual(await set(`${BIG}=null`), [rare, small, [BIG, 0.5, null]]);
+      assert.deepEqual(await set(`${SMALL}=null`), [rare, [BIG, 0.5, null]]);
+      assert.deepEqual(await set("null"), []);
+    }
+  },
+
   async "an amount of 0 is a grant's default, and a grant may end"(world) {
     const { node, build } = world;
     assert.equal(await billOf(world, LAB, as("di", RARE)), 0);
