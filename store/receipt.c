@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "core/pack.h"
+#include "store/receipt_time.h"
 
 enum {
 	TEXT_BYTES_MAX = 140, /* longer texts are cut */
@@ -588,4 +589,13 @@ __attribute__((flatten)) int receipt_decode(struct slice record, struct receipt 
 	receipt->predates_items = d.version < 12;
 	read_receipt_fields(&d, receipt);
 	return d.in.bad || d.in.at != d.in.end ? -EBADMSG : 0;
+}
+
+/* Every version begins with its number, the id and the time. */
+uint64_t receipt_wall_ns(struct slice record)
+{
+	struct unpacker in = unpacker_over(record);
+
+	unpack_bytes(&in, 1 + BYTES_id);
+	return unpack_u64(&in);
 }

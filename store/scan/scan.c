@@ -98,22 +98,20 @@ static int read_batch(struct scan *rest, bool backwards, struct batch *batch)
 }
 
 static int visit_block(
-	const struct block_view *block, uint64_t number, bool backwards, scan_visit *visit, void *context)
+	const struct block_view *block, uint64_t number, bool backwards, scan_visit_record *visit, void *context)
 {
-	struct receipt receipt;
 	int result = 0;
 
 	for (uint32_t i = 0; i < block->count && !result; i++) {
 		struct slice record = block_view_record(block, backwards ? block->count - 1 - i : i);
 
 		if (record.size)
-			result = receipt_decode(record, &receipt) < 0 ? -EBADMSG
-								      : visit(context, number, record, &receipt);
+			result = visit(context, number, record);
 	}
 	return result;
 }
 
-int scan_run(const struct scan *scan, bool backwards, scan_visit *visit, void *context)
+int scan_records(const struct scan *scan, bool backwards, scan_visit_record *visit, void *context)
 {
 	struct batch *batch = malloc(sizeof(*batch));
 	struct scan rest = *scan;
@@ -128,6 +126,28 @@ int scan_run(const struct scan *scan, bool backwards, scan_visit *visit, void *c
 	} while (!result && batch->count);
 	free(batch);
 	return result;
+}
+
+struct decoding {
+	scan_visit *visit;
+	void *context;
+	struct receipt receipt;
+};
+
+static int decode(void *context, uint64_t block, struct slice record)
+{
+	struct decoding *decoding = context;
+
+	if (receipt_decode(record, &decoding->receipt) < 0)
+		return -EBADMSG;
+	return decoding->visit(decoding->context, block, record, &decoding->receipt);
+}
+
+int scan_run(const struct scan *scan, bool backwards, scan_visit *visit, void *context)
+{
+	struct decoding decoding = {.visit = visit, .context = context};
+
+	return scan_records(scan, backwards, decode, &decoding);
 }
 
 /* ---- running totals: not through store->commit, which a failed upgrade replaces ---- */

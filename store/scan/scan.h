@@ -20,6 +20,10 @@ int scan_open(struct scan *scan, const struct store *store, uint64_t since_ns, u
 typedef int scan_visit(void *context, uint64_t block, struct slice record, const struct receipt *receipt);
 int scan_run(const struct scan *scan, bool backwards, scan_visit *visit, void *context);
 
+/* The same without decoding. */
+typedef int scan_visit_record(void *context, uint64_t block, struct slice record);
+int scan_records(const struct scan *scan, bool backwards, scan_visit_record *visit, void *context);
+
 struct scan_counter {
 	enum counter_dimension dimension;
 	struct slice first, second;

@@ -116,7 +116,7 @@ static void read_failures(struct trial *trial)
 /* Takes the candidate's next past failure that has `flags`; a pause only if they ask for one. NULL: there was none. */
 static const struct input_failure *take_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
-	uint64_t name = plan_attempt_name(candidate);
+	uint64_t name = trial->failure_count ? plan_attempt_name(candidate) : 0;
 
 	for (unsigned i = 0; i < trial->failure_count; i++) {
 		struct input_failure *failure = &trial->failures[i];
@@ -161,11 +161,12 @@ static bool is_last_charged(const struct trial *trial, const struct input_failur
 static const struct input_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
 	const struct input_failure *failure = take_failure(trial, candidate, flags);
-	struct input_charge charge = {.deployment = plan_attempt_name(candidate)};
 	struct model_call *call = trial->call;
+	struct input_charge charge;
 
 	if (!failure)
 		return NULL;
+	charge = (struct input_charge){.deployment = plan_attempt_name(candidate)};
 	if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
 		take_earlier_charge(trial, &charge)) {
 		replay_charge(call, candidate, &charge);
@@ -206,7 +207,7 @@ static const struct candidate *next_candidate(struct trial *trial)
 static void hedge(struct trial *trial)
 {
 	struct model_call *call = trial->call;
-	uint64_t name = plan_attempt_name(trial->latest);
+	uint64_t name = inputs_have(&call->inputs, INPUT_HEDGED) ? plan_attempt_name(trial->latest) : 0;
 	const struct candidate *second;
 
 	if (!call->request->settings->routing.more.hedge || !INPUTS_FIND(&call->inputs, INPUT_HEDGED, &name))
@@ -257,18 +258,18 @@ static struct input_charge guess_charge(struct trial *trial, const struct speeds
 /* A call that its client ended, or whose request no provider accepts, ends the same way on any deployment. */
 static void serve(struct trial *trial)
 {
-	const struct speeds_sums *sums = speeds_of(&trial->replay->speeds, trial->latest->option);
 	const struct outcome *past = &trial->result->past;
 	struct outcome *outcome = &trial->result->what_if;
 	struct input_charge charge = replay_charge_of(trial->receipt);
 	bool noted = INPUTS_FIRST(&trial->call->inputs, INPUT_CHARGE, &charge);
 	bool moved = trial->unanswered || (past->status == 200 && !outcome_same_place(past, outcome));
+	const struct speeds_sums *sums = moved ? speeds_of(&trial->replay->speeds, trial->latest->option) : NULL;
 
 	if (trial->unanswered)
 		charge = guess_charge(trial, sums);
 	else if (!noted)
 		charge.took_ns -= MIN(trial->past_lost_ns, charge.took_ns);
-	if (moved && sums)
+	if (sums)
 		charge.took_ns = speeds_took_ns(sums, charge.completion_tokens);
 	if (noted || trial->unanswered || trial->receipt->winner.data)
 		replay_charge(trial->call, trial->latest, &charge);
@@ -287,9 +288,12 @@ static void serve(struct trial *trial)
 static bool ask(struct trial *trial, const struct candidate *candidate, const struct limit_subject *subject,
 	enum admission (*decide)(struct model_call *call, const struct candidate *candidate))
 {
-	const struct lines lines = lines_of(&trial->replay->meters, trial->call, subject, plan_attempt_name(candidate));
 	enum admission admission;
+	struct lines lines;
 
+	if (!subject)
+		return decide(trial->call, candidate) == ADMITTED;
+	lines = lines_of(&trial->replay->meters, trial->call, subject, plan_attempt_name(candidate));
 	lines_shift(&lines);
 	admission = decide(trial->call, candidate);
 	lines_shift_back(&lines);

@@ -259,6 +259,16 @@ static const struct line_type allowance_type = {
 
 /* ---- the lines of a call ---- */
 
+static void begin_drift_period(const struct what_if_line *line, const struct model_call *call)
+{
+	uint32_t period = line->type->period ? line->type->period(line, call) : 0;
+
+	if (period > line->drift->period) {
+		line->drift->period = period;
+		line->drift->sum = 0;
+	}
+}
+
 static void add_line(struct meters *meters, struct lines *lines, struct what_if_line line)
 {
 	size_t size = sizeof(struct drift) + (line.type->slides ? 2 * sizeof(struct limit_sliding) : 0);
@@ -271,10 +281,7 @@ static void add_line(struct meters *meters, struct lines *lines, struct what_if_
 	if (!line.drift->opened && line.type->open)
 		meters->err = line.type->open(&line, lines->call, meters);
 	line.drift->opened = true;
-	if (line.type->period && line.type->period(&line, lines->call) > line.drift->period) {
-		line.drift->period = line.type->period(&line, lines->call);
-		line.drift->sum = 0;
-	}
+	begin_drift_period(&line, lines->call);
 	lines->list[lines->count++] = line;
 }
 
@@ -289,10 +296,21 @@ static void add_rates(struct meters *meters, struct lines *lines, const struct l
 					.measure = kind});
 }
 
+/* Nothing reads an account without a line. But while it has today's period, each booking in it asks for the time. */
+static void clear_unread(const struct meters *meters, const struct budget_meter *meter, enum budget_window window)
+{
+	void *accounts = meter->accounts->of[window];
+
+	if (!row_table_find(&meters->drifts, slice_of(&accounts, sizeof(accounts))))
+		memset(accounts, 0, sizeof(meter->accounts->of[window]));
+}
+
 static void add_budgets(struct meters *meters, struct lines *lines, const struct budget_scope *scope)
 {
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		if (scope->limits_nusd[window] >= 0)
+		if (scope->limits_nusd[window] < 0)
+			clear_unread(meters, scope->meter, window);
+		else
 			add_line(meters, lines,
 				(struct what_if_line){&budget_type, level_budget_line(LEVEL_BUDGET + window, scope),
 					scope->meter->accounts->of[window], .budget = scope, .measure = window});
@@ -341,6 +359,13 @@ struct lines lines_of(
 	return lines;
 }
 
+void lines_pass_to(struct lines *lines, const struct model_call *call)
+{
+	lines->call = call;
+	for (unsigned i = 0; i < lines->count; i++)
+		begin_drift_period(&lines->list[i], call);
+}
+
 static int64_t drift_of(const struct what_if_line *line, uint64_t now_ns)
 {
 	if (!line->type->slides)
@@ -351,11 +376,10 @@ static int64_t drift_of(const struct what_if_line *line, uint64_t now_ns)
 
 static int64_t shift_of(const struct what_if_line *line, const struct model_call *call)
 {
-	struct input_level noted = {.line = line->name};
+	const struct input_level noted = line->noted;
 	int64_t level = line->type->level(line, call);
 	__int128 past = (__int128)level - drift_of(line, request_now_ns(call->request));
 
-	INPUTS_FIND(&call->inputs, INPUT_LEVEL, &noted);
 	if (noted.least && past < noted.least)
 		return (int64_t)MIN(noted.least - past, INT64_MAX / 2);
 	if (noted.below && past >= noted.below)
@@ -363,17 +387,36 @@ static int64_t shift_of(const struct what_if_line *line, const struct model_call
 	return 0;
 }
 
-bool lines_are_noted(const struct lines *lines)
+bool lines_find_notes(const struct lines *lines)
 {
+	struct input_level noted;
+	bool has_any = false;
+
 	for (unsigned i = 0; i < lines->count; i++)
-		if (INPUTS_FIND(&lines->call->inputs, INPUT_LEVEL, &(struct input_level){.line = lines->list[i].name}))
-			return true;
-	return false;
+		lines->list[i].noted = (struct input_level){.line = ~lines->list[i].name};
+	for (size_t at = 0; lines->count && INPUTS_NEXT(&lines->call->inputs, INPUT_LEVEL, &noted, &at);)
+		for (struct what_if_line *line = lines->list; line < lines->list + lines->count; line++)
+			if (line->name == noted.line && line->noted.line != noted.line) {
+				line->noted = noted;
+				has_any = true;
+			}
+	return has_any;
+}
+
+static void raise_by_shifts(const struct lines *lines, int sign)
+{
+	for (unsigned i = 0; i < lines->count; i++) {
+		const struct what_if_line *line = &lines->list[i];
+
+		if (line->shift || line->type->slides)
+			line->type->raise(line, lines->call, sign * line->shift);
+	}
 }
 
 /* Reads all levels before shifting any, since reading a budget's level refreshes the copy that rules read. */
 void lines_shift(const struct lines *lines)
 {
+	lines_find_notes(lines);
 	for (unsigned i = 0; i < lines->count; i++) {
 		struct what_if_line *line = &lines->list[i];
 
@@ -381,14 +424,12 @@ void lines_shift(const struct lines *lines)
 		if (line->type->slides)
 			line->first_slot = ((const struct limit_sliding *)line->meter)->window.first;
 	}
-	for (unsigned i = 0; i < lines->count; i++)
-		lines->list[i].type->raise(&lines->list[i], lines->call, lines->list[i].shift);
+	raise_by_shifts(lines, 1);
 }
 
 void lines_shift_back(const struct lines *lines)
 {
-	for (unsigned i = 0; i < lines->count; i++)
-		lines->list[i].type->raise(&lines->list[i], lines->call, -lines->list[i].shift);
+	raise_by_shifts(lines, -1);
 }
 
 void lines_book(const struct lines *lines, const struct outcome *outcome)

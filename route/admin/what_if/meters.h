@@ -29,11 +29,12 @@ struct what_if_line {
 	const struct allowance *allowance;
 	unsigned measure; /* enum limit_kind, or enum budget_window */
 	struct drift *drift;
+	struct input_level noted; /* the call's record of this level; its `line` is `name` unless there is none */
 	int64_t shift;
 	uint64_t first_slot; /* a sliding window's first slot, before the shift */
 };
 
-/* The limits and budgets that apply to one call. They live in that call's arena. */
+/* The limits and budgets that apply to one call. Their list is in the arena of the call that lines_of() got. */
 struct lines {
 	const struct model_call *call;
 	struct what_if_line *list;
@@ -44,7 +45,10 @@ struct lines {
 struct lines lines_of(
 	struct meters *meters, const struct model_call *call, const struct limit_subject *subject, uint64_t attempt);
 
-bool lines_are_noted(const struct lines *lines); /* whether the call recorded a level for any line */
+void lines_pass_to(struct lines *lines, const struct model_call *call); /* a later call with the same subject */
+
+/* Gives each line the first level that the call recorded for it. Returns whether any line has one. */
+bool lines_find_notes(const struct lines *lines);
 void lines_shift(const struct lines *lines);
 void lines_shift_back(const struct lines *lines);
 

@@ -22,8 +22,9 @@ enum { ENDINGS_MAX = 4096 }; /* beyond this, calls end early: each takes tens of
 /* A replayed call. It lives until it has ended and, if the outcomes differ, until the past call has ended too. */
 struct rerun {
 	struct request request;
+	struct what_if_replay *replay;
 	struct model_call *call;
-	struct lines lines;
+	struct what_if_caller caller;
 	bool drifts;
 	struct ending {
 		struct rerun *rerun;
@@ -43,7 +44,7 @@ static void release_rerun(struct rerun *rerun)
 	if (rerun->call)
 		freelist_give(&rerun->call->shard->spare_calls, rerun->call);
 	arena_fini(&rerun->request.arena);
-	free(rerun);
+	freelist_give(&rerun->replay->spare_reruns, rerun);
 }
 
 static void end(void *item)
@@ -54,7 +55,7 @@ static void end(void *item)
 	if (ending == &rerun->own)
 		limits_settle(&rerun->call->base);
 	if (rerun->drifts)
-		lines_drift_ended(&rerun->lines, &ending->outcome, ending->sign);
+		lines_drift_ended(&rerun->caller.lines, &ending->outcome, ending->sign);
 	release_rerun(rerun);
 }
 
@@ -80,21 +81,24 @@ static void advance(struct what_if_replay *replay, uint64_t wall_ns)
 	shard->now_ns = MAX(shard->now_ns, wall_ns);
 }
 
-/* Returns NULL if out of memory. */
 /* A tool or HTTP call has no inputs, so it is only booked, for which any kind of call will do. */
 static enum api api_of(const struct receipt *receipt)
 {
 	return receipt->api == API_ENDPOINT || !api_calls_models(receipt->api) ? API_CHAT_COMPLETIONS : receipt->api;
 }
 
+/* Returns NULL if out of memory. */
 static struct rerun *begin(struct what_if_replay *replay, const struct receipt *receipt)
 {
 	struct world *world = replay->world;
-	struct rerun *rerun = calloc(1, sizeof(*rerun));
+	struct rerun *rerun;
 
+	advance(replay, receipt->wall_ns);
+	rerun = freelist_take(&replay->spare_reruns, sizeof(*rerun));
 	if (!rerun)
 		return NULL;
-	advance(replay, receipt->wall_ns);
+	rerun->replay = replay;
+	rerun->drifts = false;
 	rerun->request = (struct request){.worker = &world->calls.worker,
 		.snapshot = world->snapshot,
 		.settings = world->snapshot->settings,
@@ -104,83 +108,14 @@ static struct rerun *begin(struct what_if_replay *replay, const struct receipt *
 		.received_wall_ns = receipt->wall_ns};
 	arena_init(&rerun->request.arena, &world->shard.arenas, REQUEST_ARENA_BYTES_MAX);
 	rerun->call = model_call_make(&rerun->request, api_of(receipt));
-	if (rerun->call)
+	if (rerun->call &&
+		what_if_callers_find(&replay->callers, &replay->meters, rerun->call, receipt, &rerun->caller))
 		return rerun;
 	release_rerun(rerun);
 	return NULL;
 }
 
-/* ---- the caller ---- */
-
-/* Returns the receipt's tags that have a budget, as a header would list them. NULL data if out of memory. */
-static struct slice budgeted_tags(struct request *request, const struct receipt *receipt)
-{
-	struct text header =
-		arena_text(&request->arena, request->workspace->tag_budget_count * (size_t)OUTCOME_NAME_BYTES);
-
-	for (unsigned t = 0; t < request->workspace->tag_budget_count; t++) {
-		const char *tag = request->workspace->tag_budgets[t].tag;
-		struct slice value = slice_of_string(tag), name = slice_cut(&value, '=');
-		bool found = false;
-
-		for (unsigned i = 0; i < receipt->tag_count; i++)
-			found |= slice_equal(receipt->tags[i].name, name) && slice_equal(receipt->tags[i].value, value);
-		text_string(&header, found ? tag : "");
-		text_char(&header, ',');
-	}
-	return text_or(&header, SLICE_NONE);
-}
-
-/* Returns 0, 401 or -ENOMEM. The snapshot's tables are slow to search, so each key is looked up there once. */
-static int set_key(struct what_if_replay *replay, struct request *request, const struct receipt *receipt)
-{
-	const struct snapshot *snapshot = request->snapshot;
-	struct caller *caller = row_table_add(&replay->callers, receipt->key_id, sizeof(*caller));
-
-	if (!caller)
-		return -ENOMEM;
-	if (!caller->key && (caller->key = key_find_by_id(snapshot->keys, receipt->key_id)))
-		caller->subject = limit_subject_of(snapshot->limits, caller->key);
-	request->key = caller->key;
-	request->subject = caller->subject;
-	request->workspace = caller->key ? caller->subject->workspace
-					 : tenant_index_item(snapshot->keys, TENANT_WORKSPACE, receipt->workspace);
-	return caller->key ? 0 : 401;
-}
-
-/* Returns the status of a rejection, 0 or -ENOMEM. A key counts as valid if the configuration knows it. */
-static int find_caller(struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt)
-{
-	struct request *request = &rerun->request;
-	struct model_call *call = rerun->call;
-	const struct limit_subject *subject;
-	int err = set_key(replay, request, receipt);
-	const struct key_settings *key = request->key;
-
-	if (err)
-		return err;
-	if (receipt->endpoint.data) {
-		call->base.endpoint = endpoint_find(request->snapshot->endpoints, receipt->endpoint);
-		if (!call->base.endpoint || !endpoint_is_of(call->base.endpoint, key))
-			return 404;
-	}
-	if (key->user && request->workspace)
-		err = call_bind_user(&call->base, slice_of_string(key->user));
-	else if (receipt->user.size &&
-		 (call_names_users(&call->base) || request->settings->access.callers.issuer_count))
-		err = call_bind_user(
-			&call->base, slice_of(receipt->user.data, MIN(receipt->user.size, OUTCOME_NAME_BYTES)));
-	if (err)
-		return err == -EDQUOT ? 403 : err;
-	call->base.tags_header = request->workspace && request->workspace->tag_budget_count
-					 ? budgeted_tags(request, receipt)
-					 : SLICE("");
-	subject = limits_subject(&call->base);
-	if (!subject || !call->base.tags_header.data)
-		return -ENOMEM;
-	rerun->lines = lines_of(&replay->meters, call, subject, 0);
-	return call->base.endpoint && !endpoint_is_allowed(call->base.endpoint, key) ? 403 : 0;
-}
+/* ---- the place that a call went to ---- */
 
 static bool takes_credential(const struct deployment_settings *deployment, struct slice credential)
 {
@@ -216,8 +151,9 @@ static struct lines credential_lines(
 {
 	struct candidate place;
 
-	return lines_of(
-		&replay->meters, call, find_place(call, outcome, &place) ? credential_subject(call, &place) : NULL, 0);
+	if (!replay->limits_credentials || !find_place(call, outcome, &place))
+		return (struct lines){.call = call};
+	return lines_of(&replay->meters, call, credential_subject(call, &place), 0);
 }
 
 /* ---- the steps ---- */
@@ -266,7 +202,7 @@ static void skip_too_dear(struct what_if_replay *replay, struct model_call *call
 		const struct lines lines = lines_of(&replay->meters, call, key->subject, level_turn(turn));
 		bool too_dear;
 
-		if (!lines_are_noted(&lines))
+		if (!lines_find_notes(&lines))
 			return;
 		lines_shift(&lines);
 		key->answer.over_budget = false; /* another limit may refuse before the key's are asked */
@@ -333,7 +269,8 @@ static int run(
 
 	INPUTS_FIRST(&call->inputs, INPUT_REQUEST, &request);
 	if (request.flags & REQUEST_SHADOW) {
-		rerun->shadow.kind = &rerun->shadow_kind; /* no name, since its tag is among the receipt's tags */
+		rerun->shadow_kind = (struct shadow_kind){0}; /* no name, since its tag is among the receipt's tags */
+		rerun->shadow = (struct shadow){.kind = &rerun->shadow_kind};
 		call->shadow = &rerun->shadow;
 		call->payload.api = (enum api)(request.shadow_api % API_COUNT);
 		call->request->dialect = dialect_of_api(call->payload.api);
@@ -346,9 +283,9 @@ static int run(
 		return -ENOMEM;
 	if (!call->choice.place)
 		call->choice.place = choice_place_of(call, receipt);
-	lines_shift(&rerun->lines);
+	lines_shift(&rerun->caller.lines);
 	run_steps(replay, call, receipt, result);
-	lines_shift_back(&rerun->lines);
+	lines_shift_back(&rerun->caller.lines);
 	result->assumed = call->inputs.assumed;
 	return 0;
 }
@@ -382,7 +319,7 @@ static void book(struct what_if_replay *replay, const struct rerun *rerun, const
 {
 	const struct lines credential = credential_lines(replay, rerun->call, outcome);
 
-	lines_book(&rerun->lines, outcome);
+	lines_book(&rerun->caller.lines, outcome);
 	lines_book(&credential, outcome);
 }
 
@@ -392,7 +329,7 @@ static void drift(struct what_if_replay *replay, const struct ending *ending)
 {
 	const struct lines credential = credential_lines(replay, ending->rerun->call, &ending->outcome);
 
-	lines_drift(&ending->rerun->lines, &ending->outcome, ending->sign);
+	lines_drift(&ending->rerun->caller.lines, &ending->outcome, ending->sign);
 	lines_drift(&credential, &ending->outcome, ending->sign);
 }
 
@@ -424,12 +361,10 @@ static int decide(
 	struct what_if_replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
 	struct model_call *call = rerun->call;
-	int refusal = find_caller(replay, rerun, receipt);
+	const unsigned refusal = rerun->caller.refusal;
 	/* The call may end after the receipt is gone. */
 	struct slice inputs = receipt->facts.data ? arena_copy(&rerun->request.arena, receipt->facts) : SLICE_NONE;
 
-	if (refusal < 0)
-		return refusal;
 	if (receipt->facts.data && !inputs.data)
 		return -ENOMEM;
 	if (refusal && caller_is_gone(replay->running, receipt))
@@ -465,20 +400,31 @@ int replay_book(struct what_if_replay *replay, const struct receipt *receipt)
 {
 	const struct outcome past = outcome_of(receipt);
 	struct rerun *rerun = begin(replay, receipt);
-	int refusal;
 
 	if (!rerun)
 		return -ENOMEM;
-	refusal = find_caller(replay, rerun, receipt);
 	book(replay, rerun, &past);
 	release_rerun(rerun);
-	return refusal < 0 ? refusal : replay->meters.err;
+	return replay->meters.err;
+}
+
+void replay_init(struct what_if_replay *replay, struct world *world, const struct snapshot *running)
+{
+	replay->world = world;
+	replay->running = running;
+	if (!world)
+		return;
+	what_if_callers_init(&replay->callers, world->snapshot, &world->shard.arenas);
+	for (unsigned i = 0; i < world->snapshot->limits->credential_count; i++)
+		replay->limits_credentials |= world->snapshot->limits->credentials[i].scope_count > 0;
 }
 
 void replay_fini(struct what_if_replay *replay)
 {
 	timeline_fini(&replay->endings, end);
-	row_table_fini(&replay->callers);
+	freelist_fini(&replay->spare_reruns);
+	if (replay->world)
+		what_if_callers_fini(&replay->callers);
 	row_table_fini(&replay->meters.drifts);
 	row_table_fini(&replay->speeds.rows);
 	world_close(replay->world);

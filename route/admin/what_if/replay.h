@@ -7,14 +7,16 @@
 #define ROUTE_ADMIN_WHAT_IF_REPLAY_H
 
 #include "route/admin/what_if/speeds.h"
-#include "route/admin/what_if/meters.h"
+#include "route/admin/what_if/callers.h"
 #include "route/admin/what_if/timeline.h"
 #include "route/admin/what_if/world.h"
 
 struct what_if_replay {
 	struct world *world;
 	const struct snapshot *running;
-	struct row_table callers; /* by their key's id */
+	struct what_if_callers callers;
+	bool limits_credentials; /* some credential has limits */
+	struct freelist spare_reruns;
 	struct speeds speeds;
 	struct meters meters;
 	struct timeline endings;
@@ -25,6 +27,9 @@ struct replay_result {
 	bool replayed; /* false if it was only repriced: the receipt predates inputs, or its caller is gone */
 	bool assumed, without_history;
 };
+
+/* Takes over the world, which may be NULL. The replay starts zeroed. */
+void replay_init(struct what_if_replay *replay, struct world *world, const struct snapshot *running);
 
 /* Pass receipts in time order. Returns 0 or an error of store/scan/scan.h. */
 int replay_receipt(struct what_if_replay *replay, const struct receipt *receipt, struct replay_result *result);

@@ -5,6 +5,7 @@
 #include "route/admin/what_if/what_if.h"
 
 #include "route/admin/what_if/comparison.h"
+#include "store/receipt_time.h"
 #include "store/scan/scan.h"
 
 #include <errno.h>
@@ -35,9 +36,9 @@ static uint64_t *earliest_ns(struct run *run, uint64_t block)
 				 howmany(run->scan.end_block - run->scan.first_block, STRETCHES)];
 }
 
-static bool is_wanted(const struct run *run, const struct receipt *receipt)
+static bool is_wanted(const struct run *run, uint64_t wall_ns)
 {
-	return receipt->wall_ns >= run->from_ns && receipt->wall_ns < run->question->coverage.until_ns;
+	return wall_ns >= run->from_ns && wall_ns < run->question->coverage.until_ns;
 }
 
 static int survey(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
@@ -48,7 +49,7 @@ static int survey(void *context, uint64_t block, struct slice record, const stru
 	(void)record;
 	if (*run->question->cancelled)
 		return -ECANCELED;
-	if (!is_wanted(run, receipt))
+	if (!is_wanted(run, receipt->wall_ns))
 		return 0;
 	*earliest = MIN(*earliest, receipt->wall_ns);
 	return speeds_add(&run->replay.speeds, receipt) ? 0 : -ENOMEM;
@@ -83,15 +84,16 @@ static int play_until(struct run *run, uint64_t wall_ns)
 	return err;
 }
 
-static int hold(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+static int hold(void *context, uint64_t block, struct slice record)
 {
+	const uint64_t wall_ns = receipt_wall_ns(record);
 	struct run *run = context;
 	struct held *held;
 
-	if (!is_wanted(run, receipt))
+	if (!is_wanted(run, wall_ns))
 		return *run->question->cancelled ? -ECANCELED : 0;
 	held = malloc(sizeof(*held) + record.size);
-	if (!held || !timeline_add(&run->held, receipt->wall_ns, held)) {
+	if (!held || !timeline_add(&run->held, wall_ns, held)) {
 		free(held);
 		return -ENOMEM;
 	}
@@ -126,7 +128,7 @@ static int play_all(struct run *run)
 		.first_day = (uint32_t)(run->earliest_ns[0] / LIMIT_DAY_NS),
 		.today = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS)};
 	speeds_teach(&run->replay.speeds, run->replay.world->snapshot->deployments);
-	err = scan_run(&run->scan, false, hold, run);
+	err = scan_records(&run->scan, false, hold, run);
 	return err ? err : play_until(run, UINT64_MAX);
 }
 
@@ -138,8 +140,8 @@ int what_if_run(const struct what_if *question, struct text *json)
 	if (!run)
 		return -ENOMEM;
 	run->question = question;
-	run->replay.running = question->running;
-	run->replay.world = world_open(question->settings, question->stored, &question->budget);
+	replay_init(
+		&run->replay, world_open(question->settings, question->stored, &question->budget), question->running);
 	run->comparison = comparison_open(question->differences_max);
 	err = run->replay.world && run->comparison ? survey_all(run) : -ENOMEM;
 	if (!err)

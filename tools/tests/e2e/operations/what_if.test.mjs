@@ -363,7 +363,58 @@ const clustered = {
   },
 };
 
+// One key, two people, and four calls of each on both days.
+async function openPeople(build) {
+  const world = await openDated(
+    build,
+    (origin) => `${small(origin)}workspaces: [{ id: default, users: { header: X-User } }]\n`,
+    { shards: 1 },
+  );
+  for (const day of [FIRST_DAY, SECOND_DAY]) {
+    await world.startAt(day);
+    for (const user of Array(4).fill(["ann", "bob"]).flat())
+      await (
+        await post(world, "/v1/chat/completions", chat("cheap"), { key: "free", headers: { "x-user": user } })
+      ).text();
+  }
+  await world.startAt(LATER);
+  world.receipts = await allReceipts(world);
+  return world;
+}
+
+async function refusedPeople(world, users) {
+  const config = edited(world.config, ["header: X-User", `header: X-User, ${users}`]);
+  return (await whatIf(world, { config })).differences.map(({ request_id, timestamp, what_if }) => {
+    const { user } = world.receipts.find((receipt) => receipt.request_id === request_id);
+    return `${timestamp.slice(8, 10)} ${user} ${what_if.status}`;
+  });
+}
+
+const people = {
+  async "a new limit counts for each person of a key"(world) {
+    assert.deepEqual(await refusedPeople(world, "limits: { rph: 3 }"), [
+      "09 ann 429",
+      "09 bob 429",
+      "11 ann 429",
+      "11 bob 429",
+    ]);
+  },
+
+  async "people without limits still need a place"(world) {
+    assert.deepEqual(new Set(await refusedPeople(world, "max: 1")), new Set(["09 bob 403", "11 bob 403"]));
+  },
+
+  async "a person's own limit ends when it lapses"(world) {
+    await world.startAt(FIRST_DAY);
+    const own = { limits: { rph: 100 }, until: "2027-03-10T00:00:00Z" };
+    assert.equal((await admin(world, "PATCH", "/people/ann", own)).http, 200);
+    await world.startAt(LATER);
+    assert.deepEqual(await refusedPeople(world, "limits: { rph: 3 }"), ["09 bob 429", "11 ann 429", "11 bob 429"]);
+  },
+};
+
 export const suites = [
+  { name: "what if, people", open: openPeople, tests: people },
   { name: "what if, mixed traffic", open: (build) => openDated(build, mixedConfiguration), tests: mixed },
   {
     name: "what if, mixed traffic under exact limits",
