@@ -80,6 +80,22 @@ const suite = {
       assert.equal(rowsOf(await get(world, "/admin/spend/breakdown?by=run&format=csv")).length, RUNS);
     },
 
+    async "latency by run has the busiest runs, each with the times that it has alone"(world) {
+      const { json } = await get(world, "/admin/receipts/latency?by=run&limit=100&buckets=true");
+      const busiest = world.exported.toSorted((a, b) => b.requests - a.requests || compare(a.run, b.run));
+      assert.deepEqual(
+        json.data.map(({ name, requests }) => [name, requests]),
+        busiest.slice(0, 100).map(({ run, requests }) => [run, requests]),
+      );
+      assert.ok(json.has_more);
+      assert.deepEqual(json.total, (await get(world, "/admin/receipts/latency?buckets=true")).json.total);
+      for (const row of json.data.slice(-10))
+        assert.deepEqual(
+          [row],
+          (await get(world, `/admin/receipts/latency?by=run&buckets=true&run=${row.name}`)).json.data,
+        );
+    },
+
     async "a holder and a sum with a filter count all runs of a key"(world) {
       const { id } = (await get(world, "/admin/keys")).json.data.find(({ name }) => name === "web");
       const own = world.dearest.filter(({ key }) => key === id),
