@@ -106,7 +106,7 @@ static void answer_csv(struct request *request, const struct store_query *query)
 	response_init(&response, request, 200, SLICE("text/csv; charset=utf-8"));
 	if (query->expired_requests)
 		text_append(&response.headers, "x-gateway-expired-requests: ", query->expired_requests, "\r\n");
-	response_set_body(&response, request, arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+	response_set_body(&response, request, page_keep_result(request, query));
 	request_send(request, &response);
 }
 

@@ -29,6 +29,9 @@ void page_refuse_ask(struct request *request, const struct tenancy_ask *ask); /*
 typedef void page_found(struct request *request, const struct store_query *query);
 page_found page_answer_found; /* sends the result unchanged */
 
+/* For a page_found: makes the result last as long as the request, and takes it from the query. NULL data: no memory. */
+struct slice page_keep_result(struct request *request, const struct store_query *query);
+
 /* query.c. What a query points to lives as long as the request. An error ends the request. */
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found);
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* by the path's id */

@@ -6,6 +6,7 @@
 #include "route/control/tenancy/tenant_names.h"
 #include "route/oidc/person.h"
 #include "route/serve/local/history.h"
+#include "route/serve/request/offload.h"
 
 #include <errno.h>
 
@@ -142,14 +143,24 @@ void page_ask_store(struct request *request, const struct store_query *query, pa
 	history_query_start(request, &page->query);
 }
 
+/* Copying a result of many megabytes would hold the shard. */
+struct slice page_keep_result(struct request *request, const struct store_query *query)
+{
+	struct store_query *own = (struct store_query *)(uintptr_t)query; /* as replied() has it */
+	const struct slice result = query->json ? slice_of(query->json, query->json_size) : SLICE(""); /* no lines */
+
+	if (!request_adopt(request, own->json, own->json_size))
+		return arena_copy(&request->arena, result);
+	own->json = NULL;
+	return result;
+}
+
 void page_answer_found(struct request *request, const struct store_query *query)
 {
-	struct slice json = query->json ? slice_of(query->json, query->json_size) : SLICE(""); /* no lines */
-
-	if (query->kind != STORE_QUERY_BY_ID)
-		history_answer_object(request, json);
+	if (query->kind != STORE_QUERY_BY_ID && request->admin.history)
+		history_answer_object(request, query->json ? slice_of(query->json, query->json_size) : SLICE(""));
 	else
-		request_answer(request, 200, MEDIA_JSON, arena_copy(&request->arena, json));
+		request_answer(request, 200, MEDIA_JSON, page_keep_result(request, query));
 }
 
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found)
