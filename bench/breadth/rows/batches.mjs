@@ -24,15 +24,15 @@ function input(world, { size, random }) {
   };
 }
 
-// The gateway learns of the end when a client sees it.
+// The batch ends within the measured time, since the gateway may poll before a client sees the end.
 const booking = {
   async before(world, batch) {
     batch.file ??= await upload(world, "batch", batch.content);
     const body = { input_file_id: batch.file, endpoint: "/v1/chat/completions", completion_window: "24h" };
     batch.id = (await call(world, "POST", "/v1/batches", body)).json.id;
-    world.provider.end(batch.id);
   },
   async run(world, batch) {
+    world.provider.end(batch.id);
     batch.results = (await call(world, "GET", `/v1/batches/${batch.id}`)).json.output_file_id;
     await until(async () => !(await admin(world, "GET", "/budgets")).json.data[0].reserved_usd, "the booking");
   },

@@ -5,6 +5,7 @@ import { mixedConfiguration, sendMixedTraffic } from "../../../tools/tests/e2e/s
 import { openWeek } from "../../../tools/tests/e2e/support/week.mjs";
 import { admin, command } from "../ask.mjs";
 import { company, companyCall } from "../company.mjs";
+import { walkReports } from "../report_walk.mjs";
 
 const get = (target) => (world) => admin(world, "GET", target);
 const floor = { name: "a sum by key", run: get("/spend/breakdown?by=key") };
@@ -24,6 +25,9 @@ const mixed = ({ build, size, seed }) =>
     edit: (yaml) => yaml.slice(0, yaml.indexOf("routing:")) + mixedConfiguration(yaml.match(/http:\/\/[\d.:]+/)[0]),
     traffic: (sample) => sendMixedTraffic(sample, { seed, calls: 500, clients: 4 }),
   });
+
+// With `--scale 62.5` the large store has two million receipts and 300,000 runs.
+const withRuns = (options) => company({ ...options, runs: Math.round(0.15 * options.size) });
 
 // The sample's budgets would refuse most of a week, and a refusal is quick to replay.
 const withRoom = (config) => config.replaceAll(/(ly_usd|rp[mhd]|tpm): [\d.]+/g, "$1: 100000");
@@ -56,6 +60,7 @@ export const rows = [
   row("spend-statement", get(`/statement?month=${month}&by=user&time_zone=Europe/Berlin`)),
   row("reconcile-bill", (world, words) => command(world, ...words), { input: writeBill }),
   row("people", get("/people")),
+  { name: "every-report", scene: withRuns, size: 3200, unit: "receipts", run: walkReports },
   row("backup", (world) => command(world, "backup", `${world.folder}/backups`, "-d", world.data), {
     before: (world) => fs.rmSync(`${world.folder}/backups`, { recursive: true, force: true }),
   }),
