@@ -2,7 +2,7 @@
  * The rows are read twice: first to learn how they write dates and numbers, and then to add them up.
  *
  * The rows of a day are added up, and a total that matches its rows is left out. The file may have commas, semicolons
- * or tabs, and a title above its header. It may be in UTF-8 or, outside the container image, in UTF-16 or Windows-1252.
+ * or tabs, and a title above its header. Only the cells that are read have to be in UTF-8.
  */
 #include "tools/tollgate/reconcile/bill.h"
 
@@ -125,6 +125,10 @@ static bool check_cells(struct bill *bill)
 	for (unsigned i = 0; i < row->count; i++) {
 		struct slice cell = row->cells[i];
 
+		/* In other encodings, a currency's sign is one byte. */
+		if ((layout->has_currency[i] || (layout->may_be_foreign && cell.size == 1)) &&
+			!bill_check_utf8(bill->arguments, row->start.line, cell))
+			return false;
 		if (layout->has_currency[i] ? !is_dollar(cell)
 					    : layout->may_be_foreign && cell.size == 3 && cell_has_other_currency(cell))
 			return REFUSE(bill, "the currency is \"%.*s\" (" EXPECTED_USD ")", CELL_ARGUMENTS(cell));
@@ -137,7 +141,8 @@ static bool read_row(struct bill *bill)
 {
 	struct slice day = day_cell(bill), usd = usd_cell(bill);
 
-	if (!check_cells(bill))
+	if (!check_cells(bill) || !bill_check_utf8(bill->arguments, bill->row.start.line, day) ||
+		!bill_check_utf8(bill->arguments, bill->row.start.line, usd))
 		return false;
 	bill->day = cell_day(day);
 	bill->usd = cell_usd(usd.size ? usd : SLICE("0"));

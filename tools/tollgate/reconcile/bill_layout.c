@@ -27,6 +27,12 @@ bool bill_refuse(const struct arguments *arguments, unsigned line, const char *f
 	return false;
 }
 
+bool bill_check_utf8(const struct arguments *arguments, unsigned line, struct slice text)
+{
+	return utf8_is_valid(text) ||
+	       bill_refuse(arguments, line, "\"%.*s\" is not in UTF-8" EXPECTED_CSV, CELL_ARGUMENTS(text));
+}
+
 /* ---- the names of columns ---- */
 
 static bool names_usd(struct slice name)
@@ -198,6 +204,8 @@ static bool check_currency(struct finding *f)
 	struct bill_layout *layout = f->layout;
 	struct slice name = f->row.cells[layout->usd_column];
 
+	if (!bill_check_utf8(f->arguments, layout->header.line, name))
+		return false;
 	if (cell_has_other_currency(name) || cell_has_word(name, WORDS("cents")))
 		return bill_refuse(f->arguments, layout->header.line,
 			"the column \"%s\" is in another currency or unit (" EXPECTED_USD ")", layout->usd_name);
@@ -209,11 +217,25 @@ static bool check_currency(struct finding *f)
 					  !names_amount(f->row.cells[i]);
 	sheet_seek(f->sheet, f->sheet->first, layout->separator, false);
 	while (sheet_next(f->sheet, &f->row) && f->row.start.offset < layout->header.offset)
-		for (unsigned i = 0; i < f->row.count; i++)
+		for (unsigned i = 0; i < f->row.count; i++) {
+			if (!bill_check_utf8(f->arguments, f->row.start.line, f->row.cells[i]))
+				return false;
 			if (cell_has_other_currency(f->row.cells[i]))
 				return bill_refuse(f->arguments, f->row.start.line,
 					"\"%.*s\" names another currency (" EXPECTED_USD ")",
 					CELL_ARGUMENTS(f->row.cells[i]));
+		}
+	return true;
+}
+
+/* A column's name in another encoding is not recognised, so the file seems to have no header. */
+static bool check_names(struct finding *f)
+{
+	sheet_seek(f->sheet, f->sheet->first, f->sheet->separators[0], false);
+	for (unsigned rows = 0; rows < TITLE_ROWS_MAX && sheet_next(f->sheet, &f->row); rows++)
+		for (unsigned i = 0; i < f->row.count; i++)
+			if (!bill_check_utf8(f->arguments, f->row.start.line, f->row.cells[i]))
+				return false;
 	return true;
 }
 
@@ -225,6 +247,8 @@ bool bill_find_layout(const struct arguments *arguments, struct sheet *sheet, st
 	*layout = (struct bill_layout){0};
 	for (const char *separator = sheet->separators; *separator && !find_header(&f, *separator);)
 		separator++;
+	if (!layout->separator && !check_names(&f))
+		return false;
 	if (!layout->separator && given)
 		return bill_refuse(arguments, 0,
 			"no header has the column \"%.60s\" (expected its whole name in --usd-column)", given);

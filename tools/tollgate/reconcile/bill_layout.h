@@ -18,8 +18,9 @@ struct bill_layout {
 	bool has_currency[SHEET_COLUMNS_MAX]; /* the columns that say which currency a row's amount is in */
 };
 
-/* These return false, the first only if it fails, after a line on stderr. Line 0 is the file as a whole. */
+/* These return false, bill_refuse() always, after a line on stderr. Line 0 is the file as a whole. */
 bool bill_find_layout(const struct arguments *arguments, struct sheet *sheet, struct bill_layout *layout);
+bool bill_check_utf8(const struct arguments *arguments, unsigned line, struct slice text);
 __attribute__((format(printf, 3, 4))) bool bill_refuse(
 	const struct arguments *arguments, unsigned line, const char *format, ...);
 

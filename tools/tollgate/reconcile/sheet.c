@@ -1,16 +1,13 @@
 #include "tools/tollgate/reconcile/sheet.h"
 
 #include "core/array.h"
-#include "core/utf8.h"
 
 #include <errno.h>
-#include <iconv.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILE_BYTES_MAX = 1 << 30, PIECE_BYTES = 1 << 20, UTF8_BYTES_A_BYTE = 3 };
+enum { FILE_BYTES_MAX = 1 << 30, PIECE_BYTES = 1 << 20 };
 
-#define EXPECTED_CSV " (expected a file that was saved as \"CSV UTF-8\")"
 #define NO_MEMORY "out of memory"
 
 /* ---- the text ---- */
@@ -30,37 +27,6 @@ static const char *read_all(struct sheet *sheet, FILE *file)
 	}
 	sheet->text = slice_of(sheet->memory, size);
 	return NULL;
-}
-
-static const char *convert(struct sheet *sheet, const char *encoding)
-{
-	size_t left = sheet->text.size, room = UTF8_BYTES_A_BYTE * left;
-	iconv_t converter = iconv_open("UTF-8", encoding);
-	char *from = sheet->memory, *utf8, *to;
-	bool is_whole;
-
-	if ((intptr_t)converter == -1)
-		return "this system cannot convert its encoding" EXPECTED_CSV;
-	to = utf8 = malloc(room);
-	is_whole = utf8 && iconv(converter, &from, &left, &to, &room) != (size_t)-1;
-	iconv_close(converter);
-	if (!utf8)
-		return NO_MEMORY;
-	free(sheet->memory);
-	sheet->memory = utf8;
-	sheet->text = slice_of(utf8, (size_t)(to - utf8));
-	return is_whole ? NULL : "it is not text in UTF-8, UTF-16 or Windows-1252" EXPECTED_CSV;
-}
-
-static const char *decode(struct sheet *sheet)
-{
-	struct slice text = sheet->text;
-
-	if (slice_starts_with(text, SLICE("\xff\xfe")) || slice_starts_with(text, SLICE("\xfe\xff")))
-		return convert(sheet, "UTF-16");
-	if (memchr(text.data, '\0', text.size))
-		return "it is a workbook, an archive or text in an unknown encoding" EXPECTED_CSV;
-	return utf8_is_valid(text) ? NULL : convert(sheet, "WINDOWS-1252");
 }
 
 /* With its end, which is LF, CRLF or CR. */
@@ -105,11 +71,14 @@ const char *sheet_open(struct sheet *sheet, const char *path)
 		return problem;
 	problem = read_all(sheet, file);
 	fclose(file);
-	if (!problem)
-		problem = sheet->text.size ? decode(sheet) : "it is empty" EXPECTED_CSV;
-	if (!problem)
-		read_start(sheet);
-	return problem;
+	if (problem)
+		return problem;
+	if (!sheet->text.size)
+		return "it is empty" EXPECTED_CSV;
+	if (memchr(sheet->text.data, '\0', sheet->text.size))
+		return "it has NUL bytes, as do text in UTF-16, a workbook and an archive" EXPECTED_CSV;
+	read_start(sheet);
+	return NULL;
 }
 
 void sheet_close(struct sheet *sheet)

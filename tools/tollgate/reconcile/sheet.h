@@ -1,4 +1,4 @@
-/* The rows of a CSV file as spreadsheets and consoles save it, in UTF-8. */
+/* The rows of a CSV file as spreadsheets and consoles save it. Its bytes are not converted. */
 #ifndef TOOLS_TOLLGATE_RECONCILE_SHEET_H
 #define TOOLS_TOLLGATE_RECONCILE_SHEET_H
 
@@ -7,6 +7,8 @@
 #include <csv.h>
 
 enum { SHEET_COLUMNS_MAX = 1024 };
+
+#define EXPECTED_CSV " (expected a file that was saved as \"CSV UTF-8\")"
 
 struct sheet_place {
 	size_t offset;

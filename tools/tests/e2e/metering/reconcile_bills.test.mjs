@@ -26,6 +26,7 @@ async function open(build) {
 const lines = (...rows) => `${rows.join("\n")}\n`;
 const PLAIN = lines("day,usd", "2026-01-12,1234.5", "2026-01-13,-0.25");
 const utf16 = (text) => Buffer.from(`\ufeff${text}`, "utf16le");
+const ansi = (text) => Buffer.from(text.replaceAll("€", "\x80"), "latin1"); // Excel's plain "CSV" on Windows
 const dated = (first, second) => lines("day;usd", `${first};1234.5`, `${second};-0.25`);
 const priced = (first, second) => lines("day;usd", `2026-01-12;${first}`, `2026-01-13;${second}`);
 
@@ -34,9 +35,9 @@ const READ = [
   [PLAIN],
   [`\ufeff${PLAIN.replaceAll("\n", "\r\n")}`],
   [PLAIN.replaceAll("\n", "\r").trimEnd()],
-  [utf16(PLAIN.replaceAll(",", "\t"))],
-  [utf16(PLAIN).swap16()],
-  [Buffer.from(lines("Coût", "Date;Montant", "2026-01-12;1\xa0234,50\xa0$", "2026-01-13;\x960,25"), "latin1")],
+  [PLAIN.replaceAll(",", "\t")],
+  [ansi(lines("Coût", "Date;Libellé;USD", "2026-01-12;Modèle;1234,50", "2026-01-13;Crédit;-0,25", "Créé à la main"))],
+  [ansi(lines("Tag;Größe;Kosten", "2026-01-12;groß;1234,50", "2026-01-13;mäßig;-0,25"))],
   [`sep=|\n${PLAIN.replaceAll(",", "|")}`],
   [`Costs of "Acme",January\nAccount,1234\nTotal due,1234.25\n,\n\n${PLAIN.replaceAll("\n", ",\n,,\n")}Made by hand\n`],
   [`${PLAIN}Total,"$1,234.25"\n`],
@@ -130,6 +131,16 @@ const REFUSED = [
   ["day,usd\n", /line 1: no row follows/],
   ["", /it is empty/],
   ["PK\x03\x04\0\0", /workbook/],
+  [utf16(PLAIN.replaceAll(",", "\t")), /UTF-16.*"CSV UTF-8"/],
+  [utf16(PLAIN).swap16(), /UTF-16.*"CSV UTF-8"/],
+  [ansi(priced("1", "1\xa0234,50")), /line 3: .* is not in UTF-8.*"CSV UTF-8"/],
+  [ansi(priced("1", "12 €")), /line 3: .* is not in UTF-8/],
+  [ansi(dated("12. März 2026", "13. März 2026")), /line 2: .* is not in UTF-8/],
+  [ansi(PLAIN.replace("usd", "Cost (€)")), /line 1: .* is not in UTF-8/],
+  [ansi(PLAIN.replace("usd", "Coût")), /line 1: .* is not in UTF-8/],
+  [ansi(`Amounts in £\n${PLAIN.replace("usd", "cost")}`), /line 1: .* is not in UTF-8/],
+  [ansi(lines("day,cost,unit", "2026-01-12,1,€")), /line 2: .* is not in UTF-8/],
+  [ansi(lines("day,cost,currency", "2026-01-12,1,US¢")), /line 2: .* is not in UTF-8/],
 ];
 
 const usdOf = ({ days }) => days.map(({ day, provider_usd }) => [day, provider_usd]);
