@@ -19,6 +19,7 @@ enum counters_bounds {
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
+	KEY_TAGS_LEAST = 128,   /* in a day on which its workspace has reached its bound */
 	ERROR_CODES_MAX = 4096, /* among the totals, and again among the days in memory */
 	PASSING_KEPT = 16384,   /* in each table, besides those whose rows are not written yet */
 	SLOTS_FIRST = 4096,
@@ -59,6 +60,7 @@ struct counters {
 	uint32_t newest_day;
 	bool has_old_days; /* the newest day is another than when old ones were let go */
 	bool has_copied_recents; /* until then, a start needs the totals of users in memory */
+	uint8_t tags_beyond[TAG_OWNER_SLOTS]; /* rows beyond a workspace's bound, by the hash of their day and key */
 	struct entry *touched;
 	counters_fetch *fetch; /* NULL: all that there is lies in memory */
 	void *fetch_context;
@@ -170,6 +172,27 @@ static bool has_room_for_tag(struct table *table, struct slice key)
 	return own < WORKSPACE_TAGS_MAX && table->tag_count < COUNTER_TAGS_MAX;
 }
 
+/*
+ * Statements are made from the rows of days. So one key's many tags, such as an id for each call, must not cost the
+ * other keys their cost centres: each key may add some rows of a day beyond the bound, until that is doubled.
+ */
+static bool take_keys_room(struct counters *counters, struct slice key, struct slice key_id)
+{
+	uint32_t own;
+	uint8_t *taken;
+
+	if (!is_of_day(key) || dimension_of(key) != COUNTER_TAG || counters->days.tag_count >= COUNTER_TAGS_MAX)
+		return false;
+	own = *tags_of_owner(&counters->days, key);
+	taken = &counters->tags_beyond[XXH3_64bits_withSeed(
+					       key_id.data, key_id.size, XXH3_64bits(key.data, 2 + DAY_BYTES)) %
+				       TAG_OWNER_SLOTS];
+	if (own < WORKSPACE_TAGS_MAX || own >= 2 * WORKSPACE_TAGS_MAX || *taken == KEY_TAGS_LEAST)
+		return false;
+	++*taken;
+	return true;
+}
+
 static bool is_full(const struct counters *counters, struct table *table, struct slice key)
 {
 	/* Days are bounded only once the totals are, because a check holds the few usual codes of all days in memory. */
@@ -242,7 +265,7 @@ static struct entry *new_entry(struct counters *counters, uint64_t hash, struct 
 }
 
 /* The total of that key, made if need be; the dimension's rest at the bound or when memory is out. */
-static struct entry *entry_of(struct counters *counters, struct slice key)
+static struct entry *entry_of(struct counters *counters, struct slice key, struct slice key_id)
 {
 	struct table *table = table_of(counters, key);
 	unsigned dimension = dimension_of(key);
@@ -253,7 +276,7 @@ static struct entry *entry_of(struct counters *counters, struct slice key)
 		return entry;
 	hash = XXH3_64bits(key.data, key.size);
 	entry = *slot_of(table, hash, key);
-	if (!entry && !is_full(counters, table, key))
+	if (!entry && (!is_full(counters, table, key) || take_keys_room(counters, key, key_id)))
 		entry = new_entry(counters, hash, key);
 	if (!entry)
 		entry = table->rest[dimension];
@@ -375,6 +398,8 @@ static void let_written_rows_go(struct counters *counters)
 {
 	if (counters->has_old_days || counters->days.passing_count > PASSING_KEPT)
 		let_go(counters, &counters->days);
+	if (counters->has_old_days)
+		memset(counters->tags_beyond, 0, sizeof(counters->tags_beyond));
 	counters->has_old_days = false;
 	if (counters->has_copied_recents && counters->totals.passing_count > PASSING_KEPT)
 		let_go(counters, &counters->totals);
@@ -452,7 +477,7 @@ void counter_add(struct counter *sum, const struct counter *more)
 void counters_add_to(struct counters *counters, struct slice key, const struct addend *addend)
 {
 	const struct receipt *receipt = addend->receipt;
-	struct entry *entry = entry_of(counters, key);
+	struct entry *entry = entry_of(counters, key, receipt->key_id);
 
 	entry->counter.receipts++;
 	entry->counter.spend_nusd = add_nusd(entry->counter.spend_nusd, addend->spend_nusd);
