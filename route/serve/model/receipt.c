@@ -249,5 +249,7 @@ enum call_step step_model_receipt(struct call *base)
 		cache_end(call);
 	if (call->wait)
 		wait_end(call);
+	if (call->budget.bounded)
+		bounds_leave_unused(call);
 	return call_busy_queue(call) ? limits_free_room(call, step_receipt) : step_receipt(base);
 }

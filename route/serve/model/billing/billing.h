@@ -100,6 +100,10 @@ bool bounds_find(struct model_call *call); /* sets budget.bounded and each candi
 bool bounds_differ(const struct model_call *call, const struct candidate *candidate); /* from those reserved in */
 /* Gives back all that is reserved, and holds the call against the candidate's subject. False: out of memory. */
 bool bounds_move(struct model_call *call, const struct candidate *candidate);
+/* These need budget.bounded. The second takes a call that has ended out of the bounds of an advisor that was not asked.
+ */
+bool bounds_cover_other_model(const struct model_call *call, const struct candidate *candidate);
+void bounds_leave_unused(struct model_call *call);
 
 /* Returns the extra amount that a call reserves if its cost has no bound. 0: such a call is refused. */
 static inline int64_t call_unbounded_reserve_nusd(const struct model_call *call)

@@ -1,13 +1,88 @@
 /*
  * Bounds by model in a call with several candidates. Each candidate has a subject with the bounds of its model, and the
  * call's money is reserved in one subject at a time: that of the candidate which is tried.
+ *
+ * A request may have the provider ask another model, such as an advisor. It then has to fit that model's bounds too,
+ * and counts there in full if that model has worked. The provider's own fallbacks are left out: they seldom serve, and
+ * their spent bound would refuse every call.
  */
 #include "route/serve/model/billing/billing.h"
+
+#include "core/glob.h"
+#include "route/routing/deployments/allowed.h"
+#include "route/serve/model/billing/side_calls.h"
+#include "route/serve/model/billing/unaccounted.h"
 
 struct release {
 	struct limit_extension extension;
 	struct request *request;
 };
+
+struct of_candidate {
+	const struct model_call *call;
+	const struct candidate *candidate;
+};
+
+static bool covers_model(const struct model_call *call, const char *match, const struct model_settings *model)
+{
+	return list_entry_covers(call->request->snapshot->model_index, match, model);
+}
+
+/* `name` is the provider's. */
+static bool covers_name(const struct of_candidate *of, const char *match, struct slice name)
+{
+	const struct settings *settings = of->call->request->settings;
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (side_names(of->candidate->deployment, name, &settings->models[i]) &&
+			covers_model(of->call, match, &settings->models[i]))
+			return true;
+	return glob_match(match, name);
+}
+
+static bool covers_any_named(const void *context, const char *match)
+{
+	const struct of_candidate *of = context;
+	const struct side_models *sides = of->call->body.survey.side_models;
+
+	for (const struct side_model *side = sides->list; side < sides->list + sides->count; side++)
+		if (!side->is_fallback && side_model_reaches(of->call, of->candidate, side->field) &&
+			covers_name(of, match, side->name))
+			return true;
+	return covers_model(of->call, match, of->candidate->model);
+}
+
+/* NULL: out of memory, or too many bounds cover it. */
+static const struct limit_subject *subject_of(
+	struct model_call *call, const struct limit_subject *subject, const struct candidate *candidate)
+{
+	const struct of_candidate of = {call, candidate};
+	struct limit_subject *joined;
+
+	if (!call->body.survey.side_models) {
+		if (candidate > call->plan.candidates && candidate[-1].model == candidate->model)
+			return candidate[-1].subject;
+		return call_subject_for_model(&call->base, subject, candidate->model);
+	}
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	return joined && limit_subject_bound(joined, subject, covers_any_named, &of) ? joined : NULL;
+}
+
+static bool is_of_other_model(
+	const struct model_call *call, const struct candidate *candidate, const struct budget_scope *scope)
+{
+	return scope->meter->match && !covers_model(call, scope->meter->match, candidate->model);
+}
+
+bool bounds_cover_other_model(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct limit_subject *subject = candidate->subject;
+
+	for (unsigned i = 0; call->body.survey.side_models && i < subject->budget_count; i++)
+		if (is_of_other_model(call, candidate, &subject->budgets[i]))
+			return true;
+	return false;
+}
 
 bool bounds_find(struct model_call *call)
 {
@@ -16,9 +91,7 @@ bool bounds_find(struct model_call *call)
 	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
 		struct candidate *candidate = &call->plan.candidates[i];
 
-		candidate->subject = i && candidate[-1].model == candidate->model
-					     ? candidate[-1].subject
-					     : call_subject_for_model(&call->base, subject, candidate->model);
+		candidate->subject = subject_of(call, subject, candidate);
 		if (!candidate->subject)
 			return false;
 		call->budget.bounded |= candidate->subject->budget_count > subject->budget_count;
@@ -69,4 +142,60 @@ bool bounds_move(struct model_call *call, const struct candidate *candidate)
 	if (call->base.run)
 		call_run_trim(&call->base);
 	return true;
+}
+
+static bool other_model_has_worked(const struct attempt *attempt)
+{
+	const struct usage_items *items = attempt->notes.items;
+
+	for (unsigned i = 0; items && i < items->count; i++)
+		if (items->list[i].kind == USAGE_ITEM_ADVICE || items->list[i].kind == USAGE_ITEM_DRAWING)
+			return true;
+	return false;
+}
+
+/* An earlier attempt's charge may be another model's, and an extension on its way is for all the bounds. */
+static bool may_leave_any(const struct model_call *call)
+{
+	const struct attempt *latest = call->attempts.latest;
+
+	return call->base.limits.key.admitted && call->base.charge.cost.total_nusd && latest &&
+	       !call->bill.earlier.cost.total_nusd && !call->budget.extending && !other_model_has_worked(latest) &&
+	       bounds_cover_other_model(call, latest->candidate);
+}
+
+/* The other accounts keep the reservation until the call is booked, so that no other call gets their money. */
+void bounds_leave_unused(struct model_call *call)
+{
+	struct limit_request *key = &call->base.limits.key;
+	const struct limit_subject *all = key->subject;
+	struct parting {
+		struct release release;
+		struct limit_subject kept, left;
+	} *parting = may_leave_any(call) ? arena_alloc(&call->request->arena, sizeof(*parting)) : NULL;
+
+	if (!parting)
+		return;
+	parting->kept = *all;
+	parting->kept.budget_count = 0;
+	parting->left = (struct limit_subject){.owner = all->owner};
+	for (const struct budget_scope *scope = all->budgets; scope < all->budgets + all->budget_count; scope++) {
+		struct limit_subject *to = is_of_other_model(call, call->attempts.latest->candidate, scope)
+						   ? &parting->left
+						   : &parting->kept;
+
+		to->budgets[to->budget_count++] = *scope;
+	}
+	parting->kept.budgets[parting->kept.budget_count] = all->budgets[all->budget_count]; /* the balance */
+	parting->release = (struct release){.request = call->request,
+		.extension = {.subject = &parting->left,
+			.shard = key->shard,
+			.nusd = key->ask.nusd,
+			.moment = key->ask.moment,
+			.granted = true,
+			.returned = released}};
+	unaccounted_end_stream(call);
+	if (limit_extension_give_back(&parting->release.extension) == 0)
+		request_hold(call->request);
+	key->subject = &parting->kept;
 }

@@ -363,17 +363,20 @@ static enum call_step list_prices(struct model_call *call)
 					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens,
 			.subject = call->budget.bounded ? plan->candidates[i].subject : NULL};
+	call->base.limits.advice =
+		call->budget.open_ended || call->payload.api == API_COMPACT ? NULL : "Allow fewer output tokens";
 	if (call->budget.bounded) {
 		limit->subject = prices[0].subject;
-		call->base.limits.first_model = plan->candidates[0].model;
+		if (bounds_cover_other_model(call, &plan->candidates[0])) /* another requested model would not help */
+			call->base.limits.advice = "Leave out the advisor or tool that names such a model";
+		else
+			call->base.limits.first_model = plan->candidates[0].model;
 	}
 	prices[0].nusd += reservation_ample_nusd(call, &plan->candidates[0]);
 	limit->ask.prices = prices;
 	limit->ask.price_count = plan->candidate_count;
 	limit->ask.nusd = prices[0].nusd;
 	limit->ask.hosted = prices[0].hosted;
-	call->base.limits.advice =
-		call->budget.open_ended || call->payload.api == API_COMPACT ? NULL : "Allow fewer output tokens";
 	return CALL_NEXT;
 }
 

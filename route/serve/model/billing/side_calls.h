@@ -32,6 +32,7 @@ struct side_models {
 	unsigned count;
 	struct side_model {
 		struct slice name, field;
+		bool is_fallback;
 	} list[SIDE_MODELS_MAX];
 };
 

@@ -2,6 +2,7 @@
 #include "route/serve/model/billing/side_calls.h"
 
 #include "proto/llm/known/side_calls.h"
+#include "route/serve/call/user.h"
 #include "route/serve/request/max_wait.h"
 
 bool side_names(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
@@ -44,7 +45,8 @@ static void list_model(void *context, const struct side_call *side)
 		if (slice_equal(models->list[i].name, side->model) && slice_equal(models->list[i].field, side->field))
 			return;
 	if (models->count < SIDE_MODELS_MAX)
-		models->list[models->count++] = (struct side_model){side->model, side->field};
+		models->list[models->count++] =
+			(struct side_model){side->model, side->field, side->kind == SIDE_FALLBACK};
 	else
 		models->list[SIDE_MODELS_MAX - 1] = (struct side_model){.field = side->field};
 }
@@ -52,6 +54,14 @@ static void list_model(void *context, const struct side_call *side)
 static bool has_lists(const struct request *request)
 {
 	return !lists_allow_every_model(request->settings, request->workspace, request->key);
+}
+
+static bool has_model_budgets(const struct model_call *call)
+{
+	struct budget_scope user;
+
+	return request_key_subject(call->request)->bounds_models ||
+	       (call->base.user && call_user_scope(&call->base, &user) && user.settings);
 }
 
 /* Copies the list into the arena. A name that is too long becomes empty, which no list allows. NULL: out of memory. */
@@ -68,14 +78,14 @@ static struct side_models *copy_models(struct arena *arena, const struct side_mo
 		name = name.size && name.size <= SIDE_NAME_BYTES_MAX ? arena_copy(arena, name) : SLICE("");
 		if (!name.data)
 			return NULL;
-		copy->list[i] = (struct side_model){name, models->list[i].field};
+		copy->list[i] = (struct side_model){name, models->list[i].field, models->list[i].is_fallback};
 	}
 	return copy;
 }
 
 /*
- * Lists the models that side calls name, if a key's model lists may be checked against them, now or later. A key with
- * lists may use an uploaded batch file, and a key may get lists while its call waits.
+ * Lists the models that side calls name, if model budgets or a key's model lists may be checked against them, now or
+ * later. A key with lists may use an uploaded batch file, and a key may get lists while its call waits.
  */
 enum call_step side_survey_models(struct model_call *call)
 {
@@ -83,7 +93,7 @@ enum call_step side_survey_models(struct model_call *call)
 	struct side_models models; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_model, &models};
 
-	if ((!call->objects && !has_lists(request) && !request_max_wait_ms(request)) ||
+	if ((!call->objects && !has_lists(request) && !request_max_wait_ms(request) && !has_model_budgets(call)) ||
 		!side_is_possible(&call->payload))
 		return CALL_NEXT;
 	models.count = 0;
