@@ -354,6 +354,8 @@ static enum call_step list_prices(struct model_call *call)
 
 	if (!prices)
 		return call_refuse_memory(&call->base);
+	if (call->budget.bounded)
+		reservation_pass_over_remainders(call);
 	for (unsigned i = 0; i < plan->candidate_count; i++)
 		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
 			.hosted = price_is_hosted(call, &plan->candidates[i]),

@@ -1,5 +1,6 @@
 #include "route/serve/model/billing/reservation.h"
 
+#include "route/metering/money/hourly.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/output.h"
 
@@ -81,6 +82,44 @@ uint32_t reservation_fitting_tokens(const struct model_call *call, const struct 
 			return tokens;
 	}
 	return 0;
+}
+
+/* Returns the candidate's price with a likely answer in place of the shortest. */
+static int64_t likely_price_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t tokens = MIN(
+		output_whole_tokens(call, candidate->model), estimated_output_tokens(call->base.limits.key.subject));
+
+	if (!candidate->most_nusd || tokens <= call->budget.least_tokens ||
+		hourly_applies(candidate->provider, candidate->model))
+		return candidate->most_nusd;
+	return MIN(add_nusd(candidate->most_nusd, output_extra_nusd(call, candidate, tokens)), BUDGET_REQUEST_MAX_NUSD);
+}
+
+/* A fallback has more money only if a budget by model is what the candidate lacks. */
+static bool has_richer_fallback(const struct model_call *call, const struct candidate *candidate, int64_t idle_nusd)
+{
+	while (++candidate < call->plan.candidates + call->plan.candidate_count) {
+		int64_t its_nusd = reservation_room(call, candidate).idle_nusd;
+
+		if (!candidate->skipped_for && its_nusd > idle_nusd && its_nusd >= likely_price_nusd(call, candidate))
+			return true;
+	}
+	return false;
+}
+
+/* The owner shard then refuses them as it does a spent model. Free tokens may pay for a hosted one. */
+void reservation_pass_over_remainders(struct model_call *call)
+{
+	for (unsigned i = 0; call->budget.open_ended && i + 1 < call->plan.candidate_count; i++) {
+		struct candidate *candidate = &call->plan.candidates[i];
+		int64_t nusd = likely_price_nusd(call, candidate);
+		int64_t idle_nusd = reservation_room(call, candidate).idle_nusd;
+
+		if (nusd <= idle_nusd || candidate->model->hosted || !has_richer_fallback(call, candidate, idle_nusd))
+			return;
+		candidate->most_nusd = nusd;
+	}
 }
 
 /*

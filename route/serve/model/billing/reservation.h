@@ -27,6 +27,9 @@ int64_t reservation_nusd(const struct model_call *call, const struct candidate *
 uint32_t reservation_fitting_tokens(
 	const struct model_call *call, const struct candidate *candidate, int64_t left_nusd);
 
+/* Raises the least price of first candidates whose model budget would cut an answer that a fallback can pay for. */
+void reservation_pass_over_remainders(struct model_call *call);
+
 /* Returns the rest for the whole output if that is a tiny part of the budgets, and notes so in the call. Else 0. */
 int64_t reservation_ample_nusd(struct model_call *call, const struct candidate *candidate);
 

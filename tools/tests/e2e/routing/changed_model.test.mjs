@@ -1,4 +1,4 @@
-// A conversation that a budget or a rule has given another model keeps its account, and its payer.
+// A conversation that a budget or a rule has given another model keeps its account, its payer and whole answers.
 import assert from "node:assert/strict";
 import { receiptOf } from "../support/admin.mjs";
 import { fetchWhole } from "../support/client.mjs";
@@ -135,7 +135,43 @@ const shares = {
   },
 };
 
+// An answer of 16,384 tokens costs 0.33 USD at `dear` and `alone`, and 0.02 at `cheap`.
+const DEAR = "provider: p, price: { input: 0, output: 20 }, max_output_tokens: 128000";
+const REMAINDERS_YAML = `providers: [{ name: p, kind: openai_compatible, base_url: ORIGIN/v1, ${accounts("a")} }]
+models: [${model("cheap", "p")}, { id: dear, ${DEAR}, fallback: [cheap] }, { id: alone, ${DEAR} }]
+`;
+
+// Resolves with the model that a stream reached, and the token limit that it got.
+async function streamUnder(world, budget, body) {
+  const { secret } = (await world.admin("POST", "/keys", { name: "k", budget })).json;
+  await world.answer();
+  const { status, text } = await world.ask(CHAT, chat("dear", { stream: true, ...body }), { key: secret });
+  assert.equal(status, 200, text);
+  return world.calls.map(({ body }) => `${body.model} ${body.max_tokens ?? body.max_completion_tokens}`).join();
+}
+const left = (usd, match = "dear") => ({ models: [{ match, monthly_usd: usd }] });
+const LONGEST = { max_tokens: 128000 };
+
+const remainders = {
+  async "a model's last cents cut no answer that its fallback would write whole"(world) {
+    assert.equal(await streamUnder(world, left(0.1), LONGEST), "cheap 128000");
+    assert.equal(await streamUnder(world, left(0.1), { max_tokens: 8000 }), "cheap 8000");
+    assert.equal(await streamUnder(world, left(0.1), {}), "cheap undefined");
+    assert.equal(await streamUnder(world, { monthly_usd: 400, ...left(0.1) }, LONGEST), "cheap 128000");
+  },
+
+  async "the model serves while it has money for a likely answer, or the fallback has no more"(world) {
+    const both = { models: [...left(0.1).models, ...left(0.001, "cheap").models] };
+    assert.equal(await streamUnder(world, left(0.4), LONGEST), "dear 20000");
+    assert.equal(await streamUnder(world, left(0.1), { max_tokens: 4000 }), "dear 4000");
+    assert.equal(await streamUnder(world, left(0.1, "alone"), { model: "alone", ...LONGEST }), "alone 5000");
+    assert.equal(await streamUnder(world, both, LONGEST), "dear 5000");
+    assert.equal(await streamUnder(world, { monthly_usd: 0.1, ...left(5) }, LONGEST), "dear 5000");
+  },
+};
+
 export const suites = [
+  { name: "the end of a model's budget", open: (build) => openScripted(build, REMAINDERS_YAML), tests: remainders },
   {
     name: "a fallback's accounts",
     open: (build) => openAccounts(build, 1),
