@@ -36,8 +36,9 @@ if (values.list) {
 }
 
 const sizeOf = ({ size }, isLarge) => Math.ceil(size * scale) * (isLarge ? LARGE : 1);
+const targetOf = ({ target }) => (values.instructions ? undefined : target); // Targets are for time.
 const meter = values.instructions ? openCounter() : openClock();
-const results = new Map(rows.map((row) => [row, { row, size: sizeOf(row, true) }]));
+const results = new Map(rows.map((row) => [row, { row, size: sizeOf(row, true), target: targetOf(row) }]));
 const print = console.log;
 console.log = console.error; // The tests' library tells what it does, and the standard output is for the table.
 

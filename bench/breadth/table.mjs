@@ -15,8 +15,8 @@ const COLUMNS = [
   ["Large", "--:", ({ large, error }) => (error ? "**fails**" : figure(large))],
   ["Growth", "--:", ({ small, large }) => marked(large / small, GROWTH_MAX)],
   ["Floor", "---", ({ row, floor }) => (floor ? `${figure(floor)}, ${row.floor.name}` : "")],
-  ["Ratio", "--:", (result) => marked(ratioOf(result), result.row.target)],
-  ["Target", "--:", ({ row }) => row.target ?? ""],
+  ["Ratio", "--:", (result) => marked(ratioOf(result), result.target)],
+  ["Target", "--:", ({ target }) => target ?? ""],
   [
     "Peak MiB (rise)",
     "--:",
