@@ -1,5 +1,6 @@
 #include "route/serve/call/money_wait.h"
 
+#include "route/serve/call/changes.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/call/shared.h"
 
@@ -64,16 +65,13 @@ static bool is_still_wanted(const struct call *call)
 	return !call->kind->may_wait_for_money || call->kind->may_wait_for_money(call);
 }
 
-/* A call keeps the settings that it began with, so a change of them ends its wait. */
 static bool may_pause(const struct call *call)
 {
 	const struct request *request = call->request;
-	const struct snapshot *current = call->shard->revocation.current;
 
 	if (call->limits.pause && request_now_ns(request) >= call->limits.pause->until_ns)
 		return false;
-	return (!current || current == request->snapshot) && !atomic_load(&request->worker->services->draining) &&
-	       is_still_wanted(call);
+	return !changes_restrict(call) && !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
 }
 
 /* A batch and a realtime response cannot be cut, so they learn here that their key has ended. */

@@ -1,76 +1,13 @@
-/*
- * A request keeps the settings that it began with, and its guardrails have run under them. So a call that has waited is
- * not sent if anything has changed that could refuse it. Other changes leave it alone.
- */
+/* A model call that has waited also depends on its candidates' settings. See route/serve/call/changes.h. */
 #include "route/serve/model/queue/queue.h"
 
-#include "route/control/tenancy/tenant_index.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/routing/deployments/parts.h"
+#include "route/serve/call/changes.h"
 #include "route/serve/model/billing/side_calls.h"
-#include "route/serve/request/authenticate.h"
 #include "route/settings/tables.h"
 
-enum { FIELD_BYTES_MAX = 32 * 1024 }; /* a longer field counts as changed */
-
-static const char *const restrictions[] = {"guardrails", "limits", "budget", "runs", "scopes", "endpoints", "allow_ips",
-	"team", "plan", "users", "tag_budgets", "residency", "retention", "until", NULL};
-
-static bool field_differs(const struct schema_field *field, const void *then, const void *now)
-{
-	const struct schema one = {field, 1};
-	char memory[2][FIELD_BYTES_MAX];
-	struct text old = text_over(memory[0], FIELD_BYTES_MAX), new = text_over(memory[1], FIELD_BYTES_MAX);
-
-	schema_print_members(&one, then, &old);
-	schema_print_members(&one, now, &new);
-	return old.full || new.full || !slice_equal(text_slice(&old), text_slice(&new));
-}
-
-static bool restrictions_differ(const struct schema *schema, const void *then, const void *now)
-{
-	if (then == now || !then || !now)
-		return then != now;
-	for (const char *const *name = restrictions; *name; name++) {
-		const struct schema_field *field = schema_find(schema, slice_of_string(*name));
-
-		if (field && field_differs(field, then, now))
-			return true;
-	}
-	return false;
-}
-
-static const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, const char *id)
-{
-	return id ? tenant_index_item(snapshot->keys, kind, slice_of_string(id)) : NULL;
-}
-
-static bool tenant_differs(
-	const struct request *request, const struct snapshot *now, enum tenant_kind kind, const char *id)
-{
-	return restrictions_differ(
-		tenant_shapes[kind].schema, tenant_in(request->snapshot, kind, id), tenant_in(now, kind, id));
-}
-
-static bool person_differs(const struct model_call *call, const struct snapshot *now)
-{
-	const struct people *old = &call->request->snapshot->keys->people, *new = &now->keys->people;
-	const struct key_settings *key = call->request->key;
-	const struct person_place own = {slice_of_string(key->workspace), call->base.receipt.user, SLICE_NONE};
-	const struct person_place in_team = {own.workspace, own.user, slice_of_string(key->team)};
-
-	return restrictions_differ(&person_schema, people_find(old, own), people_find(new, own)) ||
-	       restrictions_differ(&person_schema, people_find(old, in_team), people_find(new, in_team));
-}
-
-static bool endpoint_differs(const struct endpoint *then, const struct snapshot *now)
-{
-	const struct endpoint *endpoint = then ? endpoint_find(now->endpoints, then->name) : NULL;
-
-	return then && restrictions_differ(&endpoint_schema, then->settings, endpoint ? endpoint->settings : NULL);
-}
-
-/* ---- deployments: `later` is the request as it would begin now, but has only its settings and tenants ---- */
+/* Below, `later` is the request as it would begin now, but has only its settings and tenants. */
 
 /* Finds the deployment in the present configuration. NULL: the deployment is gone. */
 static const struct deployment_option *use_in(const struct snapshot *now, const struct deployment *deployment)
@@ -160,17 +97,9 @@ bool changes_concern(const struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct snapshot *now = call->base.shard->revocation.current;
-	const struct key_settings *key;
-	struct api_error refusal;
 
 	if (!now || now == request->snapshot)
 		return false;
-	key = tenant_in(now, TENANT_KEY, request->key->id);
-	if (!key || (!request->gone && !request_key_stands(request, now, key, &refusal)))
-		return true;
-	return field_differs(schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
-	       tenant_differs(request, now, TENANT_KEY, request->key->id) ||
-	       tenant_differs(request, now, TENANT_TEAM, request->key->team) ||
-	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) || person_differs(call, now) ||
-	       endpoint_differs(call->base.endpoint, now) || loses_candidate(call, now, key);
+	return changes_restrict(&call->base) ||
+	       loses_candidate(call, now, tenant_in(now, TENANT_KEY, request->key->id));
 }

@@ -176,6 +176,25 @@ const anywhere = {
     }
   },
 
+  async "only a change that concerns such a call ends its wait"(world) {
+    const kinds = Object.keys(KINDS),
+      refusals = await budgetRefusals(world.nodes.at(-1), "monthly"),
+      { answers } = await callBesideStream(world, ofKey(1), kinds);
+    await world.admin("POST", "keys", { name: `${world.id}-colleague`, workspace: world.id });
+    await world.admin("PUT", `projects/${world.id}-http`, {
+      kind: "http",
+      workspace: world.id,
+      routes: [{ ...PRICED, price: { per_call_usd: 0.02 }, path: "/**", upstreams: [`${world.origin}/tool`] }],
+    });
+    await until(async () => (await budgetRefusals(world.nodes.at(-1), "monthly")) > refusals, "a wait ends");
+    await world.release();
+    const served = (await answers).map((text) => SERVED.test(text));
+    assert.deepEqual(
+      kinds.filter((kind, i) => !served[i]),
+      ["http"],
+    );
+  },
+
   async "budget.exceeded is sent when the money is spent, and not when it is reserved"(world) {
     const exceeded = () =>
       world.alerts.find(({ type, workspace }) => type === "budget.exceeded" && workspace === world.id);
