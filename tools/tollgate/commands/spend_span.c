@@ -18,6 +18,16 @@ bool spend_span_cuts_day(const char *time)
 	return time && parameter_time(slice_of_string(time), &wall_ns) && wall_ns % NS_PER_DAY;
 }
 
+const char *spend_span_day_of(const char *time, char memory[static CLIENT_TIME_BYTES])
+{
+	uint64_t wall_ns;
+
+	if (!parameter_time(slice_of_string(time), &wall_ns))
+		return time;
+	snprintf(memory, CLIENT_TIME_BYTES, "%llu", (unsigned long long)((wall_ns - wall_ns % NS_PER_DAY) / NS_PER_S));
+	return memory;
+}
+
 /* Returns what a row of spend names before its own group, or NULL. */
 static const char *outer_of(const char *by)
 {

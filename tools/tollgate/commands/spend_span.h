@@ -9,6 +9,9 @@
 
 bool spend_span_cuts_day(const char *time); /* accepts NULL */
 
+/* Returns the start of that time's day (UTC), or `time` itself if it is invalid. `time` may lie in `memory`. */
+const char *spend_span_day_of(const char *time, char memory[static CLIENT_TIME_BYTES]);
+
 /*
  * Leaves the client with the sums, as /admin/spend would give them. If a breakdown cannot tell them, *obstacle says
  * why, and the client has nothing of use. `filters` are those of /admin/spend, and begin with by, from and to.

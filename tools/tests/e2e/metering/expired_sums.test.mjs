@@ -106,6 +106,16 @@ const tests = {
           assert.equal(ofTime.stdout, ofDay.stdout, `${by} ${form}`);
         }
     }),
+
+  "`spend` from a time to the same time sums that day, as `--since 1d --until 1d` does yesterday": ({ build }) =>
+    withCalls(build, 1, async ([node]) => {
+      const spend = spendAt(build, node),
+        between = (time, form) => spend("--since", time, "--until", time, ...form);
+      const forms = [["--json"], ["--format", "csv"], ["--by", "credential", "--json"], []];
+      assert.equal(JSON.parse((await between("2031-12-15", forms[0])).stdout).total.requests, 6);
+      for (const form of forms)
+        assert.equal((await between("2031-12-15T12:00:00Z", form)).stdout, (await between("2031-12-15", form)).stdout);
+    }),
 };
 
 export const suites = [{ name: "sums over any span", open: (build) => ({ build, close() {} }), tests }];
