@@ -13,13 +13,17 @@ const REQUIRED = { month, model: "large", ids: `vk_${"0".repeat(26)}` };
 // Any grouping is paired with these, and any second grouping with `by=user`.
 const SECOND_GROUPINGS = ["model", "day"];
 
+// Two million receipts have 100,000 users, which with these are more than the million groups that the manual allows.
+const TOO_FINE_FOR_USERS = ["run", "day", "hour", "minute"];
+
 function queriesOf(parameters) {
   const values = (name) => parameters.find((each) => each.name === name)?.schema.enum ?? [];
   const each = (name, queries) =>
     queries.flatMap((query) => values(name).map((value) => ({ ...query, [name]: value })));
   const groupings = [{}, ...each("by", [{}]), ...each("order", [{}])];
   const pairs = each("then", each("by", [{}])).filter(
-    ({ by, then }) => by !== then && (SECOND_GROUPINGS.includes(then) || (by === "user" && then !== "minute")),
+    ({ by, then }) =>
+      by !== then && (by === "user" ? !TOO_FINE_FOR_USERS.includes(then) : SECOND_GROUPINGS.includes(then)),
   );
   const required = Object.fromEntries(
     parameters.filter((one) => one.required).map(({ name }) => [name, REQUIRED[name]]),
