@@ -255,16 +255,30 @@ static uint64_t amount(const struct call *call, bool tokens)
 	return tokens ? call->used_tokens : 1;
 }
 
-/* What was certainly admitted in the minute that begins as the call at `first` is sent, by the same process. */
-static uint64_t admitted_from(const struct book *book, size_t first, bool tokens)
+/* By when the call counted; 0: perhaps never. One that waits after a failed attempt counts anew, if it gets its turn.
+ */
+static uint64_t counted_ns(const struct scenario *s, const struct call *call)
 {
+	const struct attempt *last;
+
+	if (!call->asked_ns || !s->terms.waiting.max_wait_ms)
+		return call->asked_ns;
+	last = book_attempt(&s->book, call->id, call->attempt_count);
+	return !last->good && (!call->status || call->status == 429 || call->status == 503) ? 0 : last->asked_ns;
+}
+
+/* What was certainly admitted in the minute that begins as the call at `first` is sent, by the same process. */
+static uint64_t admitted_from(const struct scenario *s, size_t first, bool tokens)
+{
+	const struct book *book = &s->book;
 	const struct call *from = &book->calls[first];
 	uint64_t sum = 0;
 
 	for (size_t i = first; i < book->call_count && book->calls[i].sent_ns <= from->sent_ns + MINUTE_NS; i++) {
 		const struct call *call = &book->calls[i];
+		const uint64_t at_ns = counted_ns(s, call);
 
-		if (call->asked_ns && call->asked_ns <= from->sent_ns + MINUTE_NS && call->life == from->life)
+		if (at_ns && at_ns <= from->sent_ns + MINUTE_NS && call->life == from->life)
 			sum += amount(call, tokens);
 	}
 	return sum;
@@ -273,7 +287,7 @@ static uint64_t admitted_from(const struct book *book, size_t first, bool tokens
 static bool limit_holds(struct scenario *s, bool tokens, uint64_t limit, char *how, size_t how_bytes)
 {
 	for (size_t i = 0; i < s->book.call_count; i++) {
-		uint64_t sum = s->book.calls[i].asked_ns ? admitted_from(&s->book, i, tokens) : 0;
+		uint64_t sum = s->book.calls[i].asked_ns ? admitted_from(s, i, tokens) : 0;
 
 		if (sum <= limit)
 			continue;
