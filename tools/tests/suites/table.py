@@ -11,8 +11,8 @@ from builds import LIBRARY, NODE, PROGRAMS, SANITIZED, SANITIZED_GATEWAYS, lines
 from job import Job, Lane
 
 E2E_FOLDER = Path("tools/tests/e2e")
-# These files measure what the gateway does with its processors, so each has the machine to itself.
-ALONE = "neighbours/neighbours operations/overload"
+# These files measure what the gateway does with its processors, or with providers' delays, so each has the machine to itself.
+ALONE = "neighbours/neighbours operations/overload routing/shares"
 # These use Python's SDKs or promtool. tools/tests/python refuses to run for any other file.
 NEED_PYTHON = """
     clients/batches_python clients/gemini_python clients/gemini_readme clients/long_answers_python clients/more_routes
