@@ -52,7 +52,7 @@ static void start(void)
 	secret_heap_set_up();
 	wolfSSL_Init(); /* sets a callback of its own */
 	wc_SetSeed_Cb(give_seed);
-	tls_gcm_set_up();
+	tls_gcm_set_up(TLS_GCM_WIDEST);
 }
 
 void tls_entropy_set_up(void)

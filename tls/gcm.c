@@ -9,12 +9,13 @@
 #include <immintrin.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/aes.h>
 
 enum {
-	EXPANDED_BYTES = (15 + 32) * AES_BLOCK_SIZE, /* round keys and hash keys, by gcm_keys_vaes_avx2.inc */
+	EXPANDED_BYTES = (15 + 64) * AES_BLOCK_SIZE, /* round keys and hash keys, by gcm_keys_vaes_avx512.inc */
 	CONTEXT_BYTES = 88,                          /* struct gcm_context_data */
 };
 _Static_assert(EXPANDED_BYTES <= WC_GCM_ENGINE_KEY_SIZE, "the expanded key fits an Aes");
@@ -50,6 +51,8 @@ struct cipher {
 		aes_gcm_enc_##bits##_##set, aes_gcm_dec_##bits##_##set, aes_gcm_init_##bits##_##set,                   \
 		aes_gcm_enc_##bits##_update_##set, aes_gcm_enc_##bits##_finalize_##set}
 
+CIPHER(128, vaes_avx512);
+CIPHER(256, vaes_avx512);
 CIPHER(128, vaes_avx2);
 CIPHER(256, vaes_avx2);
 CIPHER(128, avx_gen4);
@@ -100,19 +103,35 @@ static bool has_vaes(void)
 	return __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) && (ecx & bit_VAES) && (ecx & bit_VPCLMULQDQ);
 }
 
-bool tls_gcm_set_up(void)
+static enum tls_gcm_width widest(void)
 {
-	static const WC_GCM_ENGINE with_vaes[] = {
-		{expand_key, run_cipher, encrypt_inner, &vaes_avx2_128},
-		{expand_key, run_cipher, encrypt_inner, &vaes_avx2_256},
-	};
-	static const WC_GCM_ENGINE without_vaes[] = {
-		{expand_key, run_cipher, encrypt_inner, &avx_gen4_128},
-		{expand_key, run_cipher, encrypt_inner, &avx_gen4_256},
+	if (!has_vaes())
+		return TLS_GCM_ONE_BLOCK;
+	return __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512dq") &&
+			       __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512vl") &&
+			       __builtin_cpu_supports("bmi2")
+		       ? TLS_GCM_FOUR_BLOCKS
+		       : TLS_GCM_TWO_BLOCKS;
+}
+
+#define ENGINES(set)                                                                                                   \
+	{                                                                                                              \
+		{expand_key, run_cipher, encrypt_inner, &set##_128},                                                   \
+		{                                                                                                      \
+			expand_key, run_cipher, encrypt_inner, &set##_256                                              \
+		}                                                                                                      \
+	}
+
+bool tls_gcm_set_up(enum tls_gcm_width width_max)
+{
+	static const WC_GCM_ENGINE engines[][2] = {
+		[TLS_GCM_ONE_BLOCK] = ENGINES(avx_gen4),
+		[TLS_GCM_TWO_BLOCKS] = ENGINES(vaes_avx2),
+		[TLS_GCM_FOUR_BLOCKS] = ENGINES(vaes_avx512),
 	};
 
 	if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("aes") || !__builtin_cpu_supports("pclmul"))
 		return false;
-	wc_AesGcmSetEngine(has_vaes() ? with_vaes : without_vaes);
+	wc_AesGcmSetEngine(engines[MIN(widest(), width_max)]);
 	return true;
 }

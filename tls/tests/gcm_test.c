@@ -50,6 +50,7 @@ static const struct vector {
 };
 
 static struct rand generator;
+static enum tls_gcm_width width;
 
 struct bytes {
 	byte data[64];
@@ -68,7 +69,7 @@ static struct bytes from_hex(const char *digits)
 static void set_key(Aes *aes, const byte *key, word32 key_bytes, bool with_library)
 {
 	wc_AesGcmSetEngine(NULL);
-	if (with_library && !tls_gcm_set_up())
+	if (with_library && !tls_gcm_set_up(width))
 		skip();
 	assert_int_equal(wc_AesInit(aes, NULL, INVALID_DEVID), 0);
 	assert_int_equal(wc_AesGcmSetKey(aes, key, key_bytes), 0);
@@ -105,7 +106,7 @@ static void tls_chooses_the_library_where_it_runs(void **state)
 	tls_entropy_set_up();
 	assert_int_equal(wc_AesInit(&aes, NULL, INVALID_DEVID), 0);
 	assert_int_equal(wc_AesGcmSetKey(&aes, from_hex(KEY).data, AES_128_KEY_SIZE), 0);
-	assert_int_equal(aes.gcm.engine != NULL, tls_gcm_set_up());
+	assert_int_equal(aes.gcm.engine != NULL, tls_gcm_set_up(TLS_GCM_WIDEST));
 }
 
 static void check_vector(const struct vector *vector, bool with_library)
@@ -253,8 +254,8 @@ static void a_changed_bit_releases_no_plaintext(void **state)
 
 int main(void)
 {
+	const struct CMUnitTest choice[] = {cmocka_unit_test(tls_chooses_the_library_where_it_runs)};
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(tls_chooses_the_library_where_it_runs),
 		cmocka_unit_test(both_give_the_published_vectors),
 		cmocka_unit_test(both_agree_at_every_size),
 		cmocka_unit_test(both_agree_on_associated_data_of_every_size),
@@ -262,8 +263,11 @@ int main(void)
 		cmocka_unit_test(an_expanded_key_fits_its_place),
 		cmocka_unit_test(a_changed_bit_releases_no_plaintext),
 	};
+	int failed = cmocka_run_group_tests(choice, NULL, NULL);
 
 	print_message("seed %d\n", SEED);
 	rand_seed(&generator, SEED);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	for (width = TLS_GCM_ONE_BLOCK; width <= TLS_GCM_WIDEST; width++)
+		failed += cmocka_run_group_tests(tests, NULL, NULL);
+	return failed;
 }

@@ -59,7 +59,7 @@ static bool open_gmac(struct memo *memo)
 {
 	byte key[WC_SHA256_DIGEST_SIZE];
 
-	return tls_gcm_set_up() && wc_Sha256Hash(memo->key, sizeof(memo->key), key) == 0 &&
+	return tls_gcm_set_up(TLS_GCM_WIDEST) && wc_Sha256Hash(memo->key, sizeof(memo->key), key) == 0 &&
 	       wc_AesInit(&memo->gmac, NULL, INVALID_DEVID) == 0 && wc_AesGcmSetKey(&memo->gmac, key, sizeof(key)) == 0;
 }
 

@@ -1,10 +1,13 @@
 # Assembles the AES-GCM of intel-ipsec-mb. It runs in DEPS/intel-ipsec-mb-VERSION and shares the jobs of the main make.
 
-sources := avx2_t2/aes_gcm_vaes_avx2 avx2_t2/aes128_gcm_vaes_avx2 avx2_t2/aes256_gcm_vaes_avx2 avx2_t2/ghash_vaes_avx2 \
+sources := avx512_t2/aes256_gcm_api_vaes_avx512 avx512_t2/aes128_gcm_api_vaes_avx512 avx512_t2/ghash_api_vaes_avx512 \
+	avx512_t2/aes256_gcm_sgl_api_vaes_avx512 avx512_t2/aes128_gcm_sgl_api_vaes_avx512 \
+	avx2_t2/aes_gcm_vaes_avx2 avx2_t2/aes128_gcm_vaes_avx2 avx2_t2/aes256_gcm_vaes_avx2 avx2_t2/ghash_vaes_avx2 \
 	avx2_t1/aes_gcm_by8_avx2 avx2_t1/aes128_gcm_by8_avx2 avx2_t1/aes256_gcm_by8_avx2 avx2_t1/ghash_by8_avx2 \
 	x86_64/aes_keyexp_128 x86_64/aes_keyexp_256
 # SAFE_DATA clears keys from registers and the stack. SAFE_PARAM is left out: with it, each call writes to one global.
-flags := -felf64 -DLINUX -D__linux__ -DSAFE_DATA -Isrc/
+# -O0 saves half of the assembler's time, which it would spend on making the code a hundredth shorter.
+flags := -O0 -felf64 -DLINUX -D__linux__ -DSAFE_DATA -Isrc/
 
 lib/libgcm.a: $(sources:%=src/%.o)
 	mkdir -p lib
