@@ -45,6 +45,15 @@ struct tenant *carry_find(const struct trie by_id[static TENANT_KINDS], struct s
 	return NULL;
 }
 
+struct slice carry_epoch_row(char memory[static RECORD_ID_BYTES_MAX], struct slice row)
+{
+	struct text name = text_over(memory, RECORD_ID_BYTES_MAX);
+
+	text_char(&name, HISTORY_EPOCH);
+	text_add(&name, slice_after(row, 1));
+	return text_slice(&name);
+}
+
 /* ---- copying fields by their table ---- */
 
 struct copying {
@@ -278,6 +287,18 @@ bool carry_add_paths(struct tenancy *tenancy, struct slice row, struct slice pat
 	return good;
 }
 
+/* Whether these are still the paths of the file with which this node learned of a later epoch. */
+static bool is_doubtful(const struct tenancy *tenancy, struct slice row, struct slice written)
+{
+	char memory[RECORD_ID_BYTES_MAX];
+	struct slice paths = history_get(&tenancy->tables, carry_epoch_row(memory, row));
+
+	if (!tenancy->replicator || !paths.data)
+		return false;
+	slice_cut(&paths, '\n');
+	return slice_equal(paths, written);
+}
+
 static bool remember_declared(struct tenancy *tenancy, const struct tenant *tenant)
 {
 	char memory[RECORD_ID_BYTES_MAX];
@@ -287,7 +308,7 @@ static bool remember_declared(struct tenancy *tenancy, const struct tenant *tena
 		return true;
 	if (!history_has_begun(&tenancy->tables))
 		return carry_add_paths(tenancy, row, SLICE(CARRY_NOTHING "\n"));
-	return carry_add_paths(tenancy, row, carry_written(tenant));
+	return is_doubtful(tenancy, row, carry_written(tenant)) || carry_add_paths(tenancy, row, carry_written(tenant));
 }
 
 bool carry_remember(struct tenancy *tenancy, const struct settings *file, const struct tenant_index *index)

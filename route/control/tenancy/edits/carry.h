@@ -19,6 +19,9 @@ struct slice carry_written(const struct tenant *tenant);
 struct slice carry_row(char memory[static RECORD_ID_BYTES_MAX], enum tenant_kind kind, const char *id);
 struct tenant *carry_find(const struct trie by_id[static TENANT_KINDS], struct slice row);
 
+/* Returns the name of the row that has the epoch of `row`. */
+struct slice carry_epoch_row(char memory[static RECORD_ID_BYTES_MAX], struct slice row);
+
 /*
  * Returns a reference to the tenant, or to a copy with the fields that carry over. The copy has the tenant as its
  * `original`. NULL: out of memory.

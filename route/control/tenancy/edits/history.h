@@ -3,6 +3,7 @@
  * `history` of the tables, and the store has the same rows in RECORDS_DECLARED. Names and values are texts:
  *
  *   'c', kind, id      the paths that the file has written for a declared tenant: carry.h
+ *   'e', kind, id      in a cluster, the epoch of those paths, "\n", and the paths of a doubtful file: shared_carry.h
  *   'i', URL's hash    an issuer's last user_prefix
  *   'p', prefix's hash the URL of the last issuer with that prefix
  *   'm', mark, name    "WORKSPACE\nNAME" of what had a mark in the last file: marks.h
@@ -20,6 +21,7 @@ struct tenant_index;
 
 enum history_row {
 	HISTORY_CARRY = 'c',
+	HISTORY_EPOCH = 'e',
 	HISTORY_PREFIX_OF_ISSUER = 'i',
 	HISTORY_MARK = 'm',
 	HISTORY_ISSUER_OF_PREFIX = 'p',

@@ -3,8 +3,11 @@
  * For the tenancy's thread.
  *
  * One object has a field for each such tenant, with the paths that a file once wrote and now omits. A path that a file
- * still writes is left out, since another node may not have that file yet. A node adds the paths that it knows, and
- * empties the field once when the tenant leaves its file. So they stay until the last node has followed.
+ * still writes is left out, since another node may not have that file yet. A node adds the paths that it knows.
+ *
+ * When the tenant leaves a node's file, that node begins a new epoch with an empty field. The epoch is the high half of
+ * the field's stamp, so nothing of an earlier one wins a merge. A node that learns of a later epoch forgets its paths.
+ * Its file is then doubtful, since it may be from before the tenant left, so its paths are not remembered either.
  */
 #ifndef ROUTE_CONTROL_TENANCY_REPLICATION_SHARED_CARRY_H
 #define ROUTE_CONTROL_TENANCY_REPLICATION_SHARED_CARRY_H

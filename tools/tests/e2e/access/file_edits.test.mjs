@@ -299,6 +299,88 @@ const cases = {
   ],
 };
 
+// A workspace, a team and a project leave the file and are declared again while the third node is down.
+async function missDeclaration(build, returnsWithOldFile) {
+  const provider = await startProvider(),
+    kinds = ["workspaces", "teams", "projects"],
+    route = { name: "all", upstreams: ["https://example.com"], price: { per_call_usd: 1 } },
+    tenant = (kind, more) => (kind === "projects" ? { kind: "http", routes: [{ ...route, ...more }] } : more),
+    declared = (more) => Object.fromEntries(kinds.map((kind) => [kind, [{ id: "x", ...tenant(kind, more) }]])),
+    written = declared({ budget: { monthly_usd: 9 } });
+  const amountAt = async (node, kind) => {
+    const json = await api(node, "GET", `/${kind}/x`);
+    return (json.routes?.[0] ?? json).budget?.monthly_usd ?? null;
+  };
+  let sections = {};
+  const options = { nodes: 3, config: (node) => fileOf(node, provider.url, sections) };
+  await withCluster(build, options, async (cluster) => {
+    const [first, , third] = cluster.nodes;
+    // A node tells all its removed fields at once, so one that only it knows shows when the others have heard it.
+    let probes = 0;
+    const hasToldOthers = async (node) => {
+      const id = `probe-${probes++}`,
+        kept = sections,
+        others = cluster.running().filter((other) => other !== node);
+      const declare = async (nodes, more) => {
+        sections = { ...kept, teams: [...(kept.teams ?? []), { id, ...more }] };
+        for (const each of nodes) await each.reload();
+      };
+      const othersHave = async (amount) => {
+        for (const other of others)
+          await until(
+            async () => (await admin(other, "GET", `/admin/teams/${id}`)).json.budget?.monthly_usd === amount,
+            `${other.name} has ${amount} in ${id}`,
+          );
+      };
+      await api(node, "POST", "/teams", { id, budget: ONE_CALL });
+      await othersHave(1);
+      await declare(others);
+      await declare([node], { budget: ONE_CALL });
+      await declare([node]);
+      await othersHave(null);
+      sections = kept;
+    };
+    const allHave = async (amount) => {
+      await cluster.converged();
+      for (const node of cluster.running())
+        for (const kind of kinds)
+          await until(async () => (await amountAt(node, kind)) === amount, `${node.name} has ${amount} in ${kind}`);
+    };
+    const edit = async (next, amount) => {
+      sections = next;
+      for (const node of cluster.running()) await node.reload();
+      for (const node of cluster.running()) await hasToldOthers(node);
+      await allHave(amount);
+    };
+    for (const kind of kinds)
+      await api(first, "POST", `/${kind}`, { id: "x", ...tenant(kind, { budget: { monthly_usd: 7 } }) });
+    await until(
+      async () =>
+        (
+          await Promise.all(
+            cluster.nodes.flatMap((node) => kinds.map((kind) => admin(node, "GET", `/admin/${kind}/x`))),
+          )
+        ).every(({ status }) => status === 200),
+      "all nodes have the rows",
+    );
+    await edit(written, 9);
+    if (!returnsWithOldFile) await edit(declared(), null);
+    await third.stop();
+    await edit({}, 7);
+    await edit(declared(), 7);
+    if (returnsWithOldFile) sections = written;
+    await third.start();
+    await cluster.joined();
+    await cluster.converged();
+    await third.stop();
+    await third.start();
+    await cluster.joined();
+    await edit(declared(), 7);
+    await edit(written, 9);
+    await edit(declared(), null);
+  }).finally(() => provider.close());
+}
+
 const tests = {
   ...Object.fromEntries(
     Object.entries(cases).flatMap(([name, [sections, test]]) =>
@@ -365,6 +447,13 @@ const tests = {
       for (const node of cluster.nodes) assert.equal(await amounts(node), "5 7", node.name);
     }).finally(() => provider.close());
   },
+
+  ...Object.fromEntries(
+    ["the present file", "its old file"].map((file) => [
+      `a node that missed a new declaration removes nothing that carries over, if it returns with ${file}`,
+      ({ build }) => missDeclaration(build, file === "its old file"),
+    ]),
+  ),
 };
 
 export const suites = [{ name: "edits of the file", open: (build) => ({ build, close() {} }), tests }];
