@@ -275,7 +275,7 @@ static const struct limit_subject *with_held_key(
 	return joined;
 }
 
-/* What is held follows the key's present budgets. False: out of memory. */
+/* What is held follows the payer's present budgets. False: out of memory. */
 static bool hold_money(struct poll *poll)
 {
 	struct job *job = poll->job;
@@ -350,24 +350,62 @@ static enum call_step go_on(struct call *call)
 	return CALL_DONE;
 }
 
-/* A key that has left the configuration still pays, through its team and its workspace. */
-static const struct key_settings *find_key(struct request *request, const struct job_record *record)
+/* Adds the budgets that a key has of its own, and through its tags, to those of the team that pays. */
+static bool add_own_budgets(struct request *request, const struct limit_subject *present)
+{
+	const struct workspace_settings *workspace = request->workspace;
+	struct limit_subject *joined = arena_alloc(&request->arena, sizeof(*joined));
+	struct limit_subject own = {.per_request_nusd = -1, .bounds_models = present->bounds_models};
+
+	if (!joined)
+		return false;
+	for (unsigned i = 0; i < present->budget_count; i++)
+		if (present->budgets[i].place == BUDGET_KEY)
+			own.budgets[own.budget_count++] = present->budgets[i];
+	*joined = *request->subject;
+	joined->joined = true;
+	limit_subject_add(joined, &own);
+	for (unsigned t = 0; workspace && t < workspace->tag_budget_count; t++) {
+		if (!(joined->own_tags & 1u << t) &&
+			key_counts_for_tag(request->key, slice_of_string(workspace->tag_budgets[t].tag))) {
+			joined->own_tags |= 1u << t;
+			limit_subject_add(joined, &joined->tags[t]);
+		}
+	}
+	request->subject = joined;
+	return true;
+}
+
+/*
+ * The team and the workspace that have admitted the batch pay for it, also if its key has left them or the
+ * configuration. False: out of memory.
+ */
+static bool set_payer(struct request *request, const struct job_record *record)
 {
 	const struct key_settings *key = key_find_by_id(request->snapshot->keys, record->key_id);
-	struct key_settings *gone;
+	struct key_settings *payer;
 
-	if (key && slice_equal(slice_of_string(key->workspace), record->workspace))
-		return key;
-	gone = arena_zalloc(&request->arena, sizeof(*gone));
-	if (!gone)
-		return NULL;
-	memcpy(gone->id, record->key_id.data, MIN(record->key_id.size, sizeof(gone->id) - 1));
-	gone->workspace = (char *)(uintptr_t)arena_copy(&request->arena, record->workspace).data;
-	gone->team = record->team.size ? (char *)(uintptr_t)arena_copy(&request->arena, record->team).data : NULL;
-	gone->team_rules = tenant_index_item(request->snapshot->keys, TENANT_TEAM, record->team);
-	if (gone->team_rules && !slice_equal(record->workspace, slice_of_string(gone->team_rules->workspace)))
-		gone->team_rules = NULL; /* it has only taken the id of a deleted one */
-	return gone->workspace ? gone : NULL;
+	if (key && !slice_equal(slice_of_string(key->workspace), record->workspace))
+		key = NULL;
+	if (key && slice_equal(slice_of_string(key->team), record->team)) {
+		request_set_key(request, key);
+		return true;
+	}
+	payer = arena_alloc(&request->arena, sizeof(*payer));
+	if (!payer)
+		return false;
+	*payer = key ? *key : (struct key_settings){0};
+	payer->id[0] = '\0'; /* so that it gets the team's budgets, and not those that are bound to the id */
+	payer->workspace = (char *)(uintptr_t)arena_copy(&request->arena, record->workspace).data;
+	payer->team = record->team.size ? (char *)(uintptr_t)arena_copy(&request->arena, record->team).data : NULL;
+	payer->team_rules = tenant_index_item(request->snapshot->keys, TENANT_TEAM, record->team);
+	if (payer->team_rules && !slice_equal(record->workspace, slice_of_string(payer->team_rules->workspace)))
+		payer->team_rules = NULL; /* it has only taken the id of a deleted one */
+	if (!payer->workspace || (record->team.size && !payer->team))
+		return false;
+	request_set_key(request, payer);
+	memcpy(payer->id, record->key_id.data, MIN(record->key_id.size, sizeof(payer->id) - 1));
+	return !key || add_own_budgets(request, limit_subject_of(request->snapshot->limits, key));
 }
 
 static struct poll *make_poll(struct job *job)
@@ -380,15 +418,14 @@ static struct poll *make_poll(struct job *job)
 	static const struct call_kind kind = {.steps = steps};
 	struct request *request = request_open_background(&job->shard->calls->worker, *job->shard->current);
 	struct poll *poll = request ? arena_zalloc(&request->arena, sizeof(*poll)) : NULL;
-	const struct key_settings *key = poll ? find_key(request, &job->record) : NULL;
-	struct slice tags = key ? arena_copy(&request->arena, job->record.tags) : SLICE_NONE;
+	struct slice tags =
+		poll && set_payer(request, &job->record) ? arena_copy(&request->arena, job->record.tags) : SLICE_NONE;
 
 	if (!tags.data) {
 		if (request)
 			request_release(request);
 		return NULL;
 	}
-	request_set_key(request, key);
 	call_init(&poll->call, HANDLER_CALL, &kind, request);
 	poll->call.tags_header = tags;
 	poll->job = job;
