@@ -183,25 +183,12 @@ static int64_t least_estimate_nusd(const struct order *order)
 	return MIN(order->billed_nusd, price_nusd(PROMPT_TOKENS_LEAST, delivered_bytes(order) / BYTES_A_TOKEN));
 }
 
-/* A long answer that ended while the call waited may have left it less than its half. Alone, it runs all the same. */
-static bool waited_for_long_answer(const struct order *call)
-{
-	FOR_EACH_ORDER (order, call->history)
-		if (order->payer == call->payer && order->billed_nusd > price_nusd(PROMPT_TOKENS, RESERVED_TOKENS) &&
-			order->kind != ORDER_BATCH && order->done_ns > call->first->sent_ns &&
-			order->done_ns < call->arrived_ns)
-			return true;
-	return false;
-}
-
 /* A budget that goes by estimates reserves only a part of a long answer. ../estimates.c judges the rest. */
 static int64_t reserved_part_nusd(const struct order *order, int64_t answer_nusd)
 {
-	const int64_t likely_nusd = MIN(answer_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS));
-
 	if (!order->history->world->estimates || order->payer == PAYER_BALANCE)
 		return answer_nusd;
-	return likely_nusd >= answer_nusd / 2 || waited_for_long_answer(order) ? likely_nusd : answer_nusd / 2;
+	return MAX(MIN(answer_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS)), answer_nusd / 2);
 }
 
 /* The part of its bill that it must have reserved or booked. A repeat that ends well has reserved as a first attempt.

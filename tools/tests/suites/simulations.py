@@ -195,7 +195,7 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
     yield run("a long answer is repeated under estimates", "everything_estimated", LONG_REPEAT_SEED - 1, LONG_REPEAT_SEED)
     yield run("a node borrows ahead under an exact limit", "shares", LOAN_AHEAD_SEED - 1, LOAN_AHEAD_SEED)
     yield run("a batch waits on through another's change", "everything", OTHER_CHANGE_SEED - 1, OTHER_CHANGE_SEED)
-    yield run("a long answer leaves a waiting call little", "everything_estimated", LEFT_ALONE_SEED - 1, LEFT_ALONE_SEED)
+    yield run("a call gets 402 if a long answer has spent its money meanwhile", "everything_estimated", LEFT_ALONE_SEED - 1, LEFT_ALONE_SEED)
     for workload, (name, count) in SCRIPTS.items():
         yield run(name, workload, 0, count)
         yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)

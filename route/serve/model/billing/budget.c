@@ -414,6 +414,21 @@ static bool has_insisted_in_vain(const struct model_call *call)
 	return call->budget.insisted && (call->budget.run_refused || !call->limits.extension.granted);
 }
 
+/* The unspent money may have shrunk since the call was priced, and this call's token limit cannot be lowered. */
+static bool has_become_too_dear(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct call_budget *budget = &call->budget;
+	int64_t beyond_nusd;
+
+	if (!budget->estimates || budget->open_ended || !payload_wants_text(&call->payload))
+		return false;
+	beyond_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens) -
+		      price_most_nusd(call, candidate, budget->prompt_tokens,
+			      estimate_output_tokens(call, budget->output_tokens));
+	return candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd) >
+	       reservation_room(call, candidate).idle_nusd;
+}
+
 /* Decides on a call that has what was left for it. It goes on with the output that the unspent money pays for. */
 static enum admission admit_or_wait(struct model_call *call, const struct candidate *candidate)
 {
@@ -423,6 +438,8 @@ static enum admission admit_or_wait(struct model_call *call, const struct candid
 
 	if (is_out_of_reach(call))
 		return admit_within_reach(call, candidate);
+	if (has_become_too_dear(call, candidate))
+		return skip(call, candidate);
 	if (covers(call, candidate, tokens) ||
 		covers(call, candidate, tokens_paid_by(call, candidate, budget_nearly_all_nusd(nusd))))
 		return admit_with(call, candidate, tokens);
