@@ -159,17 +159,18 @@ static double percent_of(const struct run *run, int64_t amount)
  */
 static void check_held(struct run *run, unsigned look, int64_t reservation)
 {
-	const unsigned ahead_count = reservation > run->audit.bound / 100;
+	const bool may_be_ahead = reservation > run->audit.bound / 100;
 	struct audit *audit = &run->audit;
 	struct machine *machines = audit->world->machines;
 	int64_t held[NODES], beyond[NODES];
 
 	for (unsigned i = 0; i < NODES; i++) {
 		const struct audited_node *node = audit_node(audit, &machines[i]);
+		const unsigned calls = recent_calls(run, look, i);
 
 		held[i] = audit_books(audit, &machines[(i + 1) % NODES], 0).nodes[node - audit->nodes].held -
 			  node->used[0];
-		beyond[i] = held[i] - (recent_calls(run, look, i) + ahead_count) * reservation;
+		beyond[i] = held[i] - (calls + (calls && may_be_ahead)) * reservation;
 	}
 	run->most_held = escrow_max(run->most_held, sum_of_top_two(held));
 	run->most_beyond = escrow_max(run->most_beyond, sum_of_top_two(beyond));

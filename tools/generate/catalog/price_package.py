@@ -38,8 +38,7 @@ CORRECTED = re.compile(
     r"|bedrock \*?(us-gov\.|(eu|jp)\.amazon\.nova).*|openai gpt-4o(-mini)?-search-preview.*"
 )
 CLOUDS = {"azure", "bedrock", "gemini", "vertex"}
-# For these ways, the catalog may have rates at these providers where the package has none.
-ADDED = {PRIORITY: CLOUDS, FLEX: CLOUDS, ULTRAFAST: {"openai", "bedrock"}}
+ULTRAFAST_MODELS = re.compile(r"(openai|bedrock) .*(gpt-6(\.2)?-astra|gpt-6\.1-sol)")
 
 
 def plain(value: Any) -> Any:
@@ -131,7 +130,9 @@ def print_usages() -> None:
             usage["web_searches"] = 0  # The package has OpenAI's rate, and the catalog Bing's.
         moment = day + timedelta(seconds=draw.randrange(draw.choice([3, 400]) * 86400))
         usd = charge_usd(provider, name, usage, moment, way)
-        if provider in ADDED.get(way, ()) and usd == charge_usd(provider, name, usage, moment, STANDARD):
+        # Here the catalog may have rates where the package has none.
+        is_added = (way in (PRIORITY, FLEX) and provider in CLOUDS) or (way == ULTRAFAST and ULTRAFAST_MODELS.match(f"{provider} {name}"))
+        if is_added and usd == charge_usd(provider, name, usage, moment, STANDARD):
             way = STANDARD
         print(provider, name, int(moment.timestamp()), way, *usage.values(), round(usd * 10**9))
 
