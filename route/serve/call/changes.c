@@ -20,17 +20,22 @@ bool field_differs(const struct schema_field *field, const void *then, const voi
 	return old.full || new.full || !slice_equal(text_slice(&old), text_slice(&new));
 }
 
-static bool restrictions_differ(const struct schema *schema, const void *then, const void *now)
+static bool fields_differ(const char *const *names, const struct schema *schema, const void *then, const void *now)
 {
 	if (then == now || !then || !now)
 		return then != now;
-	for (const char *const *name = restrictions; *name; name++) {
+	for (const char *const *name = names; *name; name++) {
 		const struct schema_field *field = schema_find(schema, slice_of_string(*name));
 
 		if (field && field_differs(field, then, now))
 			return true;
 	}
 	return false;
+}
+
+static bool restrictions_differ(const struct schema *schema, const void *then, const void *now)
+{
+	return fields_differ(restrictions, schema, then, now);
 }
 
 const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, const char *id)
@@ -85,4 +90,26 @@ bool changes_restrict(const struct call *call)
 	       tenant_differs(request, now, TENANT_TEAM, request->key->team) ||
 	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) || person_differs(call, now) ||
 	       endpoint_differs(call->endpoint, now);
+}
+
+static bool lists_differ(
+	const struct request *request, const struct snapshot *now, enum tenant_kind kind, const char *id)
+{
+	static const char *const lists[] = {"models", "routing", NULL};
+
+	return fields_differ(
+		lists, tenant_shapes[kind].schema, tenant_in(request->snapshot, kind, id), tenant_in(now, kind, id));
+}
+
+bool changes_alter_lists(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct snapshot *now = call->shard->revocation.current;
+
+	if (!now || now == request->snapshot)
+		return false;
+	return field_differs(schema_find(&settings_schema, SLICE("routing")), request->settings, now->settings) ||
+	       lists_differ(request, now, TENANT_KEY, request->key->id) ||
+	       lists_differ(request, now, TENANT_TEAM, request->key->team) ||
+	       lists_differ(request, now, TENANT_WORKSPACE, request->key->workspace);
 }

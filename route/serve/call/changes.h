@@ -10,6 +10,8 @@
 
 /* Whether the restrictions of the call's key, team, workspace, person or endpoint have changed since it began. */
 bool changes_restrict(const struct call *call);
+/* The same for its lists of models and providers, where a call has no candidates to check against them. */
+bool changes_alter_lists(const struct call *call);
 
 bool field_differs(const struct schema_field *field, const void *then, const void *now);
 const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, const char *id); /* `id` may be NULL */

@@ -195,6 +195,20 @@ const anywhere = {
     );
   },
 
+  async "a waiting batch is not sent to a model or a provider that has been barred meanwhile"(world) {
+    for (const [target, lists] of [
+      [() => `keys/${world.keyId}`, { models: [ASTRA] }],
+      [() => `teams/${world.id}`, { routing: { blocked_models: [OPUS] } }],
+      [() => `workspaces/${world.id}`, { routing: { blocked_providers: ["anthropic"] } }],
+    ]) {
+      const { answers } = await callBesideStream(world, ofKey(1), ["batch"]);
+      await world.admin("PATCH", target(), lists);
+      if (world.nodes.length > 1) await world.cluster.converged();
+      await world.release();
+      assert.doesNotMatch((await answers)[0], SERVED, target());
+    }
+  },
+
   async "budget.exceeded is sent when the money is spent, and not when it is reserved"(world) {
     const exceeded = () =>
       world.alerts.find(({ type, workspace }) => type === "budget.exceeded" && workspace === world.id);
