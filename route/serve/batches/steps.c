@@ -4,7 +4,6 @@
 #include "core/kconfig.h"
 #include "route/serve/attempt/client_headers.h"
 #include "route/serve/batches/intake.h"
-#include "route/serve/call/changes.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/request/challenge.h"
 
@@ -172,7 +171,7 @@ static enum call_work work(const struct call *base)
 /* A batch reserves when its call can no longer be interrupted. A client that has left may send the batch again. */
 static bool may_wait_for_money(const struct call *base)
 {
-	return base->request->status != STATUS_CLIENT_GONE && !changes_alter_lists(base);
+	return base->request->status != STATUS_CLIENT_GONE;
 }
 
 static void settle(struct call *base, struct limit_use *use)

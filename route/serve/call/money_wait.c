@@ -71,7 +71,8 @@ static bool may_pause(const struct call *call)
 
 	if (call->limits.pause && request_now_ns(request) >= call->limits.pause->until_ns)
 		return false;
-	return !changes_restrict(call) && !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
+	return !changes_restrict(call) && !changes_alter_lists(call) &&
+	       !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
 }
 
 /* A batch and a realtime response cannot be cut, so they learn here that their key has ended. */
