@@ -137,7 +137,7 @@ LATE_REFUSAL_SEED, LATE_READYZ_SEED, LOST_DISKS_SEED, LOST_TAG_SEED = 8_020_781_
 LAST_CALL_SEED, CUT_SEND_SEED, STRANDED_SEED = 3_139_831_357, 2_177_820_851, 81_363_043
 BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED, LATE_WAIT_SEED = 6_070_105_052, 6_070_105_057, 5_070_105_082, 7_091_234_100
 LONG_REPEAT_SEED, LOAN_AHEAD_SEED, OTHER_CHANGE_SEED, LEFT_ALONE_SEED = 70_105_053, 70_105_095, 91_234_049, 91_234_046
-ABSENT_PERSON_SEED = 123_456_047
+ABSENT_PERSON_SEED, SPACES_SEED = 123_456_047, 9_123_456_110
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -174,6 +174,7 @@ def of_one_gateway(build: str, start: int) -> Iterator[Job]:
     yield seeded("sim: a hostile client's last call outlasts the drain's timeout", sim, LAST_CALL_SEED - 1, LAST_CALL_SEED)
     yield seeded("sim: a timeout comes between a send and its result", sim, CUT_SEND_SEED - 1, CUT_SEND_SEED)
     yield seeded("sim: a call waits after a failed attempt, and is refused", sim, LATE_WAIT_SEED - 1, LATE_WAIT_SEED)
+    yield seeded("sim: an estimate lacks the spaces that ended an earlier turn", sim, SPACES_SEED - 1, SPACES_SEED)
     for seed in (BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED):
         yield seeded(f"sim: an estimate has all its text in {seed}", sim, seed - 1, seed)
     for name, seed in REPEATED_SEEDS.items():
