@@ -10,7 +10,7 @@ struct printing {
 	struct slice family;
 	struct slice
 		bounds[SERIES_BUCKETS]; /* of a histogram: each one's label and what follows it, up to an empty one */
-	struct slice labels; /* from the opening brace on, without the closing one */
+	struct slice labels;            /* from the opening brace on, without the closing one */
 	struct series_figures sum;
 };
 
