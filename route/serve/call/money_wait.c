@@ -62,7 +62,8 @@ static bool fits_when_idle(const struct call *call, const struct limit_request *
 
 static bool is_still_wanted(const struct call *call)
 {
-	return !call->kind->may_wait_for_money || call->kind->may_wait_for_money(call);
+	return (!call->kind->may_wait_for_money || call->kind->may_wait_for_money(call)) && !changes_restrict(call) &&
+	       !changes_alter_lists(call);
 }
 
 static bool may_pause(const struct call *call)
@@ -71,8 +72,7 @@ static bool may_pause(const struct call *call)
 
 	if (call->limits.pause && request_now_ns(request) >= call->limits.pause->until_ns)
 		return false;
-	return !changes_restrict(call) && !changes_alter_lists(call) &&
-	       !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
+	return !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
 }
 
 /* A batch and a realtime response cannot be cut, so they learn here that their key has ended. */
