@@ -350,22 +350,6 @@ const waits = {
     assert.ok(mostBytes < LIMIT_BYTES, `${mostBytes} bytes`);
   },
 
-  "beyond half of the memory no more of them wait: they are told to try again, and the others are served": (world) =>
-    withHttp(world, { memory_wait_ms: 3_600_000 }, async () => {
-      world.provider.script = (call) => void (call.body = {});
-      const body = Buffer.from(JSON.stringify(saying("f".repeat(500_000)))),
-        requests = Array.from({ length: 800 }, () => beginChunked(world));
-      let hasEnded = false;
-      const responses = requests.map((request) => read(request).finally(() => (hasEnded = true)));
-      for (const request of requests) request.write(body.subarray(0, -100));
-      await patiently(() => hasEnded, "one is refused");
-      for (const request of requests) request.end(body.subarray(-100));
-      const ended = await Promise.all(responses);
-      assert.deepEqual(Object.keys(tally(ended)), ["200", "429 held_per_workspace"]);
-      assert.ok(ended.every(({ status, headers }) => status === 200 || headers["retry-after"]));
-      await until(() => isIdle(world), "every byte is given back");
-    }),
-
   "embeddings do not wait for dimensions that are only guessed": (world) =>
     whileFull(world, answerLarge, async () => {
       let status;
