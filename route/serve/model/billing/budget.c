@@ -418,13 +418,16 @@ static bool has_insisted_in_vain(const struct model_call *call)
 static bool has_become_too_dear(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct call_budget *budget = &call->budget;
+	uint64_t likely_tokens;
 	int64_t beyond_nusd;
 
 	if (!budget->estimates || budget->open_ended || !payload_wants_text(&call->payload))
 		return false;
+	likely_tokens = estimate_output_tokens(call, budget->output_tokens);
+	if (likely_tokens == budget->output_tokens) /* it has reserved all of its output */
+		return false;
 	beyond_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens) -
-		      price_most_nusd(call, candidate, budget->prompt_tokens,
-			      estimate_output_tokens(call, budget->output_tokens));
+		      price_most_nusd(call, candidate, budget->prompt_tokens, likely_tokens);
 	return candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd) >
 	       reservation_room(call, candidate).idle_nusd;
 }
