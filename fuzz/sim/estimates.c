@@ -58,8 +58,7 @@ static int64_t foreseen_nusd(const struct scenario *s, const struct attempt *att
 {
 	const struct call *call = book_call(&s->book, attempt->call);
 	struct figures f = invoice_figures(s, attempt);
-	size_t text_bytes = MIN(call->body_bytes - call->uncounted_bytes, attempt->body_bytes);
-	int64_t prompt_tokens = (int64_t)text_bytes / ESTIMATE_TOKEN_BYTES_MOST;
+	int64_t prompt_tokens = (int64_t)MIN(call->body_bytes, attempt->body_bytes) / ESTIMATE_TOKEN_BYTES_MOST;
 
 	if (!is_whole(call, attempt))
 		return 0;

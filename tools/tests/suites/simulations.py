@@ -174,7 +174,7 @@ def of_one_gateway(build: str, start: int) -> Iterator[Job]:
     yield seeded("sim: a hostile client's last call outlasts the drain's timeout", sim, LAST_CALL_SEED - 1, LAST_CALL_SEED)
     yield seeded("sim: a timeout comes between a send and its result", sim, CUT_SEND_SEED - 1, CUT_SEND_SEED)
     yield seeded("sim: a call waits after a failed attempt, and is refused", sim, LATE_WAIT_SEED - 1, LATE_WAIT_SEED)
-    yield seeded("sim: an estimate lacks the spaces that ended an earlier turn", sim, SPACES_SEED - 1, SPACES_SEED)
+    yield seeded("sim: an estimate has the spaces that an earlier count lacks", sim, SPACES_SEED - 1, SPACES_SEED)
     for seed in (BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED):
         yield seeded(f"sim: an estimate has all its text in {seed}", sim, seed - 1, seed)
     for name, seed in REPEATED_SEEDS.items():

@@ -3,6 +3,7 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/reservation.h"
+#include "route/serve/model/billing/sent_prompt.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -32,7 +33,9 @@ uint64_t estimate_prompt_tokens(const struct model_call *call, const struct cand
 	if (payload_is_media(&call->payload))
 		return most_tokens;
 	if (prompt_is_counted_for(call, candidate))
-		return MIN(call->budget.counted.likely_tokens, most_tokens);
+		return MIN(call->budget.counted.likely_tokens +
+				   sent_prompt_grown_tokens(call, candidate) / USAGE_BYTES_PER_TOKEN,
+			most_tokens);
 	text.bytes -= MIN(text.recording_bytes, text.bytes);
 	return MIN(prompt_bound_estimate(&text) + text.recording_bytes / RECORDING_BYTES_PER_TOKEN, most_tokens);
 }

@@ -113,6 +113,10 @@ void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)
 	if (worst_case_matters(call)) {
 		candidate->most_nusd = MIN(candidate->most_nusd + nusd, BUDGET_REQUEST_MAX_NUSD);
 		budget->prompt_tokens = MAX(budget->prompt_tokens, after.tokens);
+	} else if (prompt_is_counted_for(call, candidate)) { /* its likely tokens are those of less text */
+		candidate->most_nusd =
+			MIN(candidate->most_nusd + nusd / USAGE_BYTES_PER_TOKEN, BUDGET_REQUEST_MAX_NUSD);
+		budget->prompt_tokens += (after.tokens - before.tokens) / USAGE_BYTES_PER_TOKEN;
 	}
 	budget->growth.tokens = after.tokens - before.tokens;
 	budget->growth.nusd = nusd;
