@@ -602,18 +602,6 @@ static int64_t read_unaccounted(struct machine *machine, enum payer payer)
 				      : read_budget(machine, payer, "unaccounted_usd");
 }
 
-/* A node shows its own part of a person's spend from its receipts, until that person calls there again. */
-static bool may_lack_on_page(const struct order *order, const struct machine *machine)
-{
-	if (!payer_is_person(order->payer) || order->site->machine != machine || !power_cut_may_lose(order))
-		return false;
-	for (const struct order *later = order; later < order->history->orders + order->history->order_count; later++)
-		if (later->payer == order->payer && later->site == order->site &&
-			later->arrived_ns > machine->forgot_ns)
-			return false;
-	return true;
-}
-
 /* Spend is no more than the bill. With the unaccounted money, it covers all that a forfeit has not set free. */
 static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 {
@@ -626,7 +614,7 @@ static bool shows_bill(struct machine *machine, enum payer payer, bool final)
 	FOR_EACH_ORDER (order, history) {
 		if (!is_paid_by(order, payer))
 			continue;
-		if ((payer == PAYER_BALANCE || counts_in(order, month)) && !may_lack_on_page(order, machine))
+		if (payer == PAYER_BALANCE || counts_in(order, month))
 			least_nusd += order->kind != ORDER_BATCH || is_exact(order) ? binding_nusd(order) : 0;
 		most_nusd += most_booked_nusd(order);
 	}

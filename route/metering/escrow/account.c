@@ -508,7 +508,7 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 			escrow_account_wake(account);
 	} else {
 		sum.spent_elsewhere = escrow_add(sum.spent_elsewhere, escrow_unreported(escrow, &id));
-		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, sum.own.row.lost);
+		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, &sum.own.row);
 	}
 }
 

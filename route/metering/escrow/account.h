@@ -215,7 +215,7 @@ void escrow_trim(struct escrow_account *account, int64_t excess); /* gives back 
 void escrow_publish(struct escrow_account *account);
 /* Updates the share of an account that has no calls here with what the other nodes have spent and lost. */
 void escrow_show_spend(
-	struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost);
+	struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, const struct escrow_row *own);
 
 /* loans.c */
 int64_t escrow_usual_loan(const struct escrow_account *account, int64_t limit);

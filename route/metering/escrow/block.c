@@ -383,16 +383,22 @@ static void show(const struct escrow_meter *meter, int64_t spent_by_others, int6
 	share->used_elsewhere = add_nusd(share->elsewhere - lost, share->attached ? *meter->lost : 0);
 }
 
-void escrow_show_spend(struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost)
+/* Until a meter is attached, only this node's row has the spend whose receipts a power cut took. */
+void escrow_show_spend(
+	struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, const struct escrow_row *own)
 {
 	struct escrow_meter meter;
 
 	if (escrow->host.find_meter(escrow->host.context, id, &meter)) {
-		if (begin_share(escrow, meter.share, id->first_day))
-			show(&meter, spent, lost + (meter.share->attached ? own_lost : 0));
-	} else if (spent && id->kind < ESCROW_BALANCE && escrow->host.unmetered) {
-		escrow->host.unmetered(escrow->host.context, id, spent - lost, lost);
+		if (!begin_share(escrow, meter.share, id->first_day))
+			return;
+		show(&meter, spent, lost + (meter.share->attached ? own->lost : 0));
+		if (meter.share->attached)
+			return;
 	}
+	if ((spent || own->spent) && id->kind < ESCROW_BALANCE && escrow->host.unmetered)
+		escrow->host.unmetered(
+			escrow->host.context, id, escrow_add(spent - lost, own->spent - own->lost), lost + own->lost);
 }
 
 void escrow_publish(struct escrow_account *account)
@@ -403,7 +409,7 @@ void escrow_publish(struct escrow_account *account)
 	follow_sync(account);
 	if (!share) {
 		escrow_show_spend(account->escrow, &account->terms.id, escrow_spent(account) - account->own.row.spent,
-			escrow_lost(account) - account->own.row.lost, 0);
+			escrow_lost(account) - account->own.row.lost, &account->own.row);
 		return;
 	}
 	if (!escrow_observes(account))

@@ -68,7 +68,7 @@ struct escrow_host {
 	int64_t (*inherited)(void *context, const struct escrow_terms *terms, int64_t reported);
 	/* All nodes' records of a budget now hold so much as unaccounted. May be NULL. */
 	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
-	/* What the other nodes have spent of a budget for which find_meter() has none. May be NULL. */
+	/* What all nodes have spent of a budget that has no attached meter here. May be NULL. */
 	void (*unmetered)(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd);
 };
 

@@ -23,7 +23,7 @@
 
 enum { BUDGET_STATES_A_WRITE = 256, BUDGET_STATE_BYTES = 128 };
 
-/* What other nodes have spent in a window of a budget without a meter here, such as that of a person. */
+/* What the nodes have spent in a window of a budget without a meter here, such as that of a person. */
 struct budget_elsewhere {
 	uint32_t first_day;
 	int64_t booked_nusd, lost_nusd;
@@ -91,7 +91,7 @@ void budget_states_note_unaccounted(struct limit_book *book, uint32_t workspace,
 bool budget_states_each_unreleased(struct limit_book *book, uint32_t workspace,
 	bool (*visit)(void *context, const struct budget_reset *release), void *context);
 
-/* Notes what other nodes have spent in a budget's window. If memory is out, reports go by receipts alone. */
+/* Notes what the nodes have spent in a budget's window. If memory is out, reports go by receipts alone. */
 void budget_states_note_elsewhere(
 	struct limit_book *book, uint64_t name, enum budget_window window, struct budget_elsewhere spend);
 
