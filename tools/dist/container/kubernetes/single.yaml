@@ -143,4 +143,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: c98e76e8ab69823f
+# Checksum of the chart and this file: c233a2e20203fa3a

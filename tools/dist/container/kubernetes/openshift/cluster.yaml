@@ -177,4 +177,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 3484e8030d565924
+# Checksum of the chart and this file: 554bf2ed2386dacd

@@ -142,4 +142,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 12cd801ab6a0c115
+# Checksum of the chart and this file: beffeaac182aba76
