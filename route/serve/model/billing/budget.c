@@ -414,35 +414,52 @@ static bool has_insisted_in_vain(const struct model_call *call)
 	return call->budget.insisted && (call->budget.run_refused || !call->limits.extension.granted);
 }
 
-/* The unspent money may have shrunk since the call was priced, and this call's token limit cannot be lowered. */
-static bool has_become_too_dear(const struct model_call *call, const struct candidate *candidate)
+/*
+ * The unspent money may have shrunk since the call was priced, and this call's token limit cannot be lowered. Returns
+ * what it then lacks of its price with all of its output, or else 0.
+ */
+static int64_t unpaid_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct call_budget *budget = &call->budget;
 	uint64_t likely_tokens;
-	int64_t beyond_nusd;
+	int64_t beyond_nusd, whole_nusd;
 
 	if (!budget->estimates || budget->open_ended || !payload_wants_text(&call->payload))
-		return false;
+		return 0;
 	likely_tokens = estimate_output_tokens(call, budget->output_tokens);
 	if (likely_tokens == budget->output_tokens) /* it has reserved all of its output */
-		return false;
+		return 0;
 	beyond_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens) -
 		      price_most_nusd(call, candidate, budget->prompt_tokens, likely_tokens);
-	return candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd) >
-	       reservation_room(call, candidate).idle_nusd;
+	whole_nusd = candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd);
+	if (whole_nusd <= reservation_room(call, candidate).idle_nusd)
+		return 0;
+	return MAX(whole_nusd - call->base.limits.key.ask.nusd, 0);
+}
+
+/* Asks for that without running alone, so that the refusal names the account that cannot pay. */
+static enum admission insist_on_whole(struct model_call *call, const struct candidate *candidate, int64_t nusd)
+{
+	if (!has_insisted_in_vain(call) || call->limits.extension.lone) {
+		call->budget.insisted = true;
+		ask_for_tokens(call, candidate, 0, nusd);
+		if (extend(call) == ADMISSION_PENDING)
+			return ADMISSION_PENDING;
+	}
+	return has_insisted_in_vain(call) ? skip(call, candidate) : ADMITTED;
 }
 
 /* Decides on a call that has what was left for it. It goes on with the output that the unspent money pays for. */
 static enum admission admit_or_wait(struct model_call *call, const struct candidate *candidate)
 {
-	int64_t nusd = payable_nusd(call, candidate);
+	int64_t nusd = payable_nusd(call, candidate), lacking_nusd = unpaid_nusd(call, candidate);
 	uint64_t tokens = tokens_paid_by(call, candidate, nusd);
 	bool waits;
 
 	if (is_out_of_reach(call))
 		return admit_within_reach(call, candidate);
-	if (has_become_too_dear(call, candidate))
-		return skip(call, candidate);
+	if (lacking_nusd)
+		return insist_on_whole(call, candidate, lacking_nusd);
 	if (covers(call, candidate, tokens) ||
 		covers(call, candidate, tokens_paid_by(call, candidate, budget_nearly_all_nusd(nusd))))
 		return admit_with(call, candidate, tokens);
