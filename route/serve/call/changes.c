@@ -9,7 +9,7 @@ enum { FIELD_BYTES_MAX = 32 * 1024 }; /* a longer field counts as changed */
 static const char *const restrictions[] = {"guardrails", "limits", "budget", "runs", "scopes", "endpoints", "allow_ips",
 	"team", "plan", "users", "tag_budgets", "residency", "retention", "until", "servers", "routes", NULL};
 
-bool field_differs(const struct schema_field *field, const void *then, const void *now)
+bool changes_alter_field(const struct schema_field *field, const void *then, const void *now)
 {
 	const struct schema one = {field, 1};
 	char memory[2][FIELD_BYTES_MAX];
@@ -27,7 +27,7 @@ static bool fields_differ(const char *const *names, const struct schema *schema,
 	for (const char *const *name = names; *name; name++) {
 		const struct schema_field *field = schema_find(schema, slice_of_string(*name));
 
-		if (field && field_differs(field, then, now))
+		if (field && changes_alter_field(field, then, now))
 			return true;
 	}
 	return false;
@@ -38,7 +38,7 @@ static bool restrictions_differ(const struct schema *schema, const void *then, c
 	return fields_differ(restrictions, schema, then, now);
 }
 
-const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, const char *id)
+const void *changes_find_tenant(const struct snapshot *snapshot, enum tenant_kind kind, const char *id)
 {
 	return id ? tenant_index_item(snapshot->keys, kind, slice_of_string(id)) : NULL;
 }
@@ -46,8 +46,8 @@ const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, co
 static bool tenant_differs(
 	const struct request *request, const struct snapshot *now, enum tenant_kind kind, const char *id)
 {
-	return restrictions_differ(
-		tenant_shapes[kind].schema, tenant_in(request->snapshot, kind, id), tenant_in(now, kind, id));
+	return restrictions_differ(tenant_shapes[kind].schema, changes_find_tenant(request->snapshot, kind, id),
+		changes_find_tenant(now, kind, id));
 }
 
 static bool person_differs(const struct call *call, const struct snapshot *now)
@@ -82,10 +82,11 @@ bool changes_restrict(const struct call *call)
 
 	if (!now || now == request->snapshot)
 		return false;
-	key = tenant_in(now, TENANT_KEY, request->key->id);
+	key = changes_find_tenant(now, TENANT_KEY, request->key->id);
 	if (!key || (!request->gone && !request_key_stands(request, now, key, &refusal)))
 		return true;
-	return field_differs(schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
+	return changes_alter_field(
+		       schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
 	       tenant_differs(request, now, TENANT_KEY, request->key->id) ||
 	       tenant_differs(request, now, TENANT_TEAM, request->key->team) ||
 	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) || person_differs(call, now) ||
@@ -97,8 +98,8 @@ static bool lists_differ(
 {
 	static const char *const lists[] = {"models", "routing", NULL};
 
-	return fields_differ(
-		lists, tenant_shapes[kind].schema, tenant_in(request->snapshot, kind, id), tenant_in(now, kind, id));
+	return fields_differ(lists, tenant_shapes[kind].schema, changes_find_tenant(request->snapshot, kind, id),
+		changes_find_tenant(now, kind, id));
 }
 
 bool changes_alter_lists(const struct call *call)
@@ -108,7 +109,7 @@ bool changes_alter_lists(const struct call *call)
 
 	if (!now || now == request->snapshot)
 		return false;
-	return field_differs(schema_find(&settings_schema, SLICE("routing")), request->settings, now->settings) ||
+	return changes_alter_field(schema_find(&settings_schema, SLICE("routing")), request->settings, now->settings) ||
 	       lists_differ(request, now, TENANT_KEY, request->key->id) ||
 	       lists_differ(request, now, TENANT_TEAM, request->key->team) ||
 	       lists_differ(request, now, TENANT_WORKSPACE, request->key->workspace);

@@ -13,7 +13,8 @@ bool changes_restrict(const struct call *call);
 /* The same for its lists of models and providers, where a call has no candidates to check against them. */
 bool changes_alter_lists(const struct call *call);
 
-bool field_differs(const struct schema_field *field, const void *then, const void *now);
-const void *tenant_in(const struct snapshot *snapshot, enum tenant_kind kind, const char *id); /* `id` may be NULL */
+bool changes_alter_field(const struct schema_field *field, const void *then, const void *now);
+const void *changes_find_tenant(
+	const struct snapshot *snapshot, enum tenant_kind kind, const char *id); /* `id` may be NULL */
 
 #endif

@@ -591,7 +591,7 @@ void attempts_reorder(struct model_call *call, const struct candidate *failed, c
 	unsigned index = (unsigned)(failed - call->plan.candidates);
 
 	if (failure->try_second_way)
-		plan_take_second_way(&call->plan.candidates[index]);
+		fitness_take_second_way(&call->plan.candidates[index]);
 	if (failure->try_same_again)
 		call->attempts.next_candidate = index;
 	else if (failure->provider_fault && !call_has_failover(call))

@@ -33,7 +33,7 @@ static bool access_differs(const struct deployment_option *then, const struct de
 {
 	const struct credential_settings *old = then->credential, *new = now->credential;
 
-	if (field_differs(schema_find(&provider_schema, SLICE("base_url")), then->provider, now->provider))
+	if (changes_alter_field(schema_find(&provider_schema, SLICE("base_url")), then->provider, now->provider))
 		return true;
 	if (!old || !new)
 		return old != new;
@@ -85,7 +85,7 @@ static bool loses_candidate(const struct model_call *call, const struct snapshot
 	const struct request later = {.snapshot = now,
 		.settings = now->settings,
 		.key = key,
-		.workspace = tenant_in(now, TENANT_WORKSPACE, key->workspace)};
+		.workspace = changes_find_tenant(now, TENANT_WORKSPACE, key->workspace)};
 
 	for (unsigned i = 0; i < call->body.survey.fit_count; i++)
 		if (!still_allows(call, &later, call->fit_options[i]))
@@ -101,5 +101,5 @@ bool changes_concern(const struct model_call *call)
 	if (!now || now == request->snapshot)
 		return false;
 	return changes_restrict(&call->base) ||
-	       loses_candidate(call, now, tenant_in(now, TENANT_KEY, request->key->id));
+	       loses_candidate(call, now, changes_find_tenant(now, TENANT_KEY, request->key->id));
 }

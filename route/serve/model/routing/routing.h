@@ -45,6 +45,8 @@ enum call_step plan_estimate_count(struct model_call *call);
 call_step_function step_plan, plan_survey;
 enum call_step plan_candidates(struct model_call *call);
 
-void plan_take_second_way(struct candidate *candidate); /* plan.c: see route/serve/attempt/bedrock.h */
+/* fitness.c */
+enum receipt_verdict fitness_judge(void *context, struct candidate *candidate); /* the context is the model call */
+void fitness_take_second_way(struct candidate *candidate);                      /* see route/serve/attempt/bedrock.h */
 
 #endif
