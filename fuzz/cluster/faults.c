@@ -77,8 +77,11 @@ bool world_may_forget(const struct ask *call)
 	unsigned forgetful = 0, ignorant = 0;
 
 	for (const struct machine *one = world->machines; one < world->machines + world->machine_count; one++) {
+		/* A seed counts towards a majority from its first start on, and knows no call from before that. */
+		const bool is_late_seed = one->index < world->seed_count && one->first_start_ns >= call->sent_ns;
+
 		forgetful += one->forgot_ns >= call->sent_ns;
-		ignorant += one->forgot_ns >= call->sent_ns || one->gone || one->disks_lost;
+		ignorant += one->forgot_ns >= call->sent_ns || one->gone || one->disks_lost || is_late_seed;
 	}
 	return forgetful && (missed || ignorant > 1);
 }

@@ -112,7 +112,8 @@ static void start(struct machine *machine)
 	int rc;
 
 	machine->state = MACHINE_STARTING;
-	machine->starts++;
+	if (!machine->starts++)
+		machine->first_start_ns = sim_now_ns(machine->world->sim);
 	machine->shards_started = 0;
 	machine->process = sim_process_start(machine->host);
 	sim_process_set_user(machine->process, machine);

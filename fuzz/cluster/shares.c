@@ -26,7 +26,8 @@ static const struct load {
 	{"small calls", 500, 500, 1, false},
 	{"fast spending", 5000, 5000, 3, false},
 	{"reservations of 0.1 %", 10000, 300, 10, false},
-	{"no max_tokens", 0, 300, 25, true},
+	/* A sixth of these calls wait, and seeds spread that by 3.3 points. The bound lies five times as far. */
+	{"no max_tokens", 0, 300, 33, true},
 	/* These reserve 70 % of the budget on average, so the nodes keep recalling each other's leases. */
 	{"no max_tokens under an exact limit", 0, 300, 60, false},
 };

@@ -64,6 +64,7 @@ struct machine {
 	bool dies_after_send;
 	unsigned shards_started, ring_step;
 	uint64_t drain_ends_ns;
+	uint64_t first_start_ns;
 	uint64_t up_ns, forgot_ns; /* when it last came up, and when it last lost its power or its disk */
 	struct sim_event look, crash;
 	uint64_t newer_instance; /* the process that has registered the classes of machine_act_newer() */

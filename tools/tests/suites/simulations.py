@@ -137,7 +137,7 @@ LATE_REFUSAL_SEED, LATE_READYZ_SEED, LOST_DISKS_SEED, LOST_TAG_SEED = 8_020_781_
 LAST_CALL_SEED, CUT_SEND_SEED, STRANDED_SEED = 3_139_831_357, 2_177_820_851, 81_363_043
 BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED, LATE_WAIT_SEED = 6_070_105_052, 6_070_105_057, 5_070_105_082, 7_091_234_100
 LONG_REPEAT_SEED, LOAN_AHEAD_SEED, OTHER_CHANGE_SEED, LEFT_ALONE_SEED = 70_105_053, 70_105_095, 91_234_049, 91_234_046
-ABSENT_PERSON_SEED, SPACES_SEED = 123_456_047, 9_123_456_110
+ABSENT_PERSON_SEED, SPACES_SEED, LATE_VOTER_SEED = 123_456_047, 9_123_456_110, 156_789_062
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -193,6 +193,7 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
         yield run(f"{workload}, new seeds", workload, start, start + NEW_SEEDS)
     yield run("a node restarts among many former members", "replication", LOST_DISKS_SEED - 1, LOST_DISKS_SEED)
     yield run("no call waits for a claim whose tag a power cut took", "runs", LOST_TAG_SEED - 1, LOST_TAG_SEED)
+    yield run("a seed that starts late and a new disk make a majority", "runs", LATE_VOTER_SEED - 1, LATE_VOTER_SEED)
     yield run("no answer spends what a node that is cut off holds of a run", "estimates", STRANDED_SEED - 1, STRANDED_SEED)
     yield run("a long answer is repeated under estimates", "everything_estimated", LONG_REPEAT_SEED - 1, LONG_REPEAT_SEED)
     yield run("a node borrows ahead under an exact limit", "shares", LOAN_AHEAD_SEED - 1, LOAN_AHEAD_SEED)
