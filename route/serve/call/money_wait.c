@@ -32,6 +32,15 @@ static enum call_step refuse(const struct call *call, const struct limit_request
 
 /* ---- pausing ---- */
 
+uint64_t money_draw_pause_ns(const struct call *call, uint64_t most_ns)
+{
+	struct worker *worker = call->request->worker;
+
+	if (!CONFIG(CLUSTER) || !worker->services->cluster || !call_run_has_budget(call))
+		return most_ns;
+	return most_ns - rand_below(&worker->shard->rand, most_ns / 2);
+}
+
 void money_note_wait(struct call *call, const char *scope, int64_t reservation_nusd, uint32_t fitting_tokens)
 {
 	if (!call->receipt.money_wait.scope.data)
@@ -117,6 +126,7 @@ enum call_step money_pause_or_refuse(
 	struct call *call, const struct limit_request *limit, call_step_function *ask_again)
 {
 	struct money_pause *pause = NULL;
+	uint64_t pause_ns;
 
 	if (!limit->ask.may_wait_for_money || call->kind->steps[CALL_QUEUE].run)
 		return CALL_REFUSE;
@@ -129,11 +139,12 @@ enum call_step money_pause_or_refuse(
 		return refuse(call, limit);
 	money_note_wait(call, money_is_refused_by_run(call) ? "run" : budget_scope_name(limit->answer.budget.place),
 		limit->ask.nusd, 0);
-	call->receipt.queued_ns += MONEY_PAUSE_NS;
+	pause_ns = money_draw_pause_ns(call, MONEY_PAUSE_NS);
+	call->receipt.queued_ns += pause_ns;
 	pause->paused_at = call->step;
 	pause->limit = limit;
 	pause->ask_again = ask_again;
 	request_hold(call->request);
-	timer_arm(request_timers(call->request), &pause->timer, request_now_ns(call->request) + MONEY_PAUSE_NS);
+	timer_arm(request_timers(call->request), &pause->timer, request_now_ns(call->request) + pause_ns);
 	return CALL_WAIT;
 }

@@ -10,6 +10,13 @@
 #define MONEY_STAGE_NS (45 * NS_PER_S) /* many load balancers close a connection that is silent for a minute */
 #define MONEY_PAUSE_NS (250 * NS_PER_MS)
 
+/*
+ * The pause before a call asks for money again. Calls of one run at two nodes each withdraw when they see the other's
+ * claim, so with equal pauses they would meet again without end. Their pauses are therefore drawn, from half of
+ * `most_ns`.
+ */
+uint64_t money_draw_pause_ns(const struct call *call, uint64_t most_ns);
+
 /* Writes the call's first wait into its receipt. `scope` is static. */
 void money_note_wait(struct call *call, const char *scope, int64_t reservation_nusd, uint32_t fitting_tokens);
 

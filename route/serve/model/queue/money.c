@@ -192,7 +192,7 @@ static void end_money_pause(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
-	call->base.receipt.queued_ns += MONEY_PAUSE_NS;
+	call->base.receipt.queued_ns += call->wait->money_pause_ns;
 	call->budget.asked_for = call->budget.widened_for = NULL;
 	if (has_paused_enough(call))
 		call->wait->money.stage = MONEY_NOT_AT_ALL;
@@ -212,8 +212,10 @@ static enum call_step pause_for_money(struct model_call *call, const struct cand
 	if (call->attempts.failure && reserved->nusd && !reserved->allowance && !call->bill.earlier.cost.total_nusd)
 		bounds_move(call, candidate); /* without memory, it keeps the money */
 	wait->call = call;
+	wait->money_pause_ns = money_draw_pause_ns(&call->base, MONEY_PAUSE_NS);
 	timer_init(&wait->money_pause, end_money_pause);
-	timer_arm(request_timers(call->request), &wait->money_pause, request_now_ns(call->request) + MONEY_PAUSE_NS);
+	timer_arm(request_timers(call->request), &wait->money_pause,
+		request_now_ns(call->request) + wait->money_pause_ns);
 	return CALL_WAIT;
 }
 

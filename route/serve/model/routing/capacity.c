@@ -48,7 +48,9 @@ static uint64_t retry_ns(const struct model_call *call, uint64_t room_ns)
 	uint64_t now_ns = request_now_ns(call->request);
 	uint64_t pause_ns = MAX((now_ns - call->request->received_ns) / RETRY_PARTS, RETRY_MIN_NS);
 
-	return room_ns ? MIN(room_ns, now_ns + pause_ns) : now_ns + MIN(pause_ns, RETRY_MAX_NS);
+	if (room_ns)
+		return MIN(room_ns, now_ns + pause_ns);
+	return now_ns + money_draw_pause_ns(&call->base, MIN(pause_ns, RETRY_MAX_NS));
 }
 
 static void set_entry(struct model_call *call, struct queue_entry entry, const struct deployment_option *option)

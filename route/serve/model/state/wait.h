@@ -59,6 +59,7 @@ struct call_wait {
 	uint64_t room_deadline_ns; /* by max_wait_ms; 0: it has lacked nothing but money */
 	struct money_wait money;
 	struct timer money_pause; /* of a call that cannot start over, and so waits outside the queue */
+	uint64_t money_pause_ns;  /* its length */
 	struct list link;         /* in shard->waits, from when it parks until it begins or ends */
 	struct timer deadline;
 	struct wait_entry entries[QUEUE_ENTRIES_MAX];
