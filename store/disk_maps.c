@@ -52,6 +52,7 @@ static char *map_file(const struct mapped_file *file, bool is_detached)
 
 static void map_again(const struct mapped_file *file, bool is_detached)
 {
+	/* cppcheck-suppress leakReturnValNotUsed ; the new mapping takes the place of file->map */
 	if (map_file(file, is_detached) == MAP_FAILED)
 		abort(); /* The earlier mapping may be gone. */
 }
@@ -241,7 +242,7 @@ int disk_map(char **map, const char *path, size_t bytes)
 
 static bool has_changes(const struct mapped_file *file)
 {
-	return disk_state() != DISK_WRITES && memchr(file->changed, true, file->page_count);
+	return disk_state() != DISK_WRITES && memchr(file->changed, 1, file->page_count);
 }
 
 void disk_unmap(char *map, size_t bytes)

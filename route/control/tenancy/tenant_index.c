@@ -72,9 +72,11 @@ const char *tenant_any_case_digest(const char *user, char memory[static PERSON_D
 {
 	struct text hex = text_over(memory, PERSON_DIGEST_BYTES - 1);
 	LOCAL_TEXT(lower, PERSON_PLACE_BYTES);
+	uint64_t digest;
 
 	scim_print_lower(slice_of_string(user), &lower);
-	text_hex(&hex, &(uint64_t){XXH3_64bits(lower.data, lower.size)}, sizeof(uint64_t));
+	digest = XXH3_64bits(lower.data, lower.size);
+	text_hex(&hex, &digest, sizeof(digest));
 	memory[hex.size] = '\0';
 	return memory;
 }

@@ -309,8 +309,9 @@ int collect_parse(struct attempt *attempt, struct slice document)
 
 	if (values_max < settings->http.max_json_values)
 		values_max = settings->http.max_json_values;
-	return (vectors ? json_parse_vectors : json_parse_bounded)(
-		attempt->payload->json, document, values_max, &error);
+	if (vectors)
+		return json_parse_vectors(attempt->payload->json, document, values_max, &error);
+	return json_parse_bounded(attempt->payload->json, document, values_max, &error);
 }
 
 static int parse_body(struct attempt *attempt)

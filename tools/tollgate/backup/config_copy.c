@@ -105,6 +105,7 @@ int config_copy_write(const struct arguments *arguments, const char *data_dir, i
 	if (rc == 0)
 		rc = write_without_secrets(text_slice(&yaml), &memory, folder);
 	config_memory_fini(&memory);
+	// cppcheck-suppress resourceLeak ; read_text() closes the file
 	return rc;
 }
 

@@ -94,7 +94,7 @@ static int ask(const struct arguments *arguments, const struct bill_layout *bill
 
 static int reconcile(const struct arguments *arguments)
 {
-	struct bill_layout layout, *bill = argument(arguments, "bill") ? &layout : NULL;
+	struct bill_layout layout = {0}, *bill = argument(arguments, "bill") ? &layout : NULL;
 	struct comparison comparison = {0};
 	int status = read_options(arguments, bill, &comparison);
 

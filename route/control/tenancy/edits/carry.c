@@ -71,8 +71,9 @@ static void copy_flag(uint16_t flag_at, const char *from, char *to)
 static void copy_value(const struct schema_field *field, const char *from, char *to)
 {
 	bool has_items = field->type == SCHEMA_LIST || field->type == SCHEMA_PAIRS;
+	size_t bytes = has_items ? sizeof(void *) : field->size;
 
-	memcpy(to + field->offset, from + field->offset, has_items ? sizeof(void *) : field->size);
+	memcpy(to + field->offset, from + field->offset, bytes);
 	if (has_items)
 		memcpy(to + field->count_offset, from + field->count_offset, sizeof(unsigned));
 	copy_flag(field->variable_at, from, to);
