@@ -54,16 +54,6 @@ static int64_t lost_with_receipt_nusd(const struct scenario *s, const struct cal
 	return !call->receipt_count && may_be_lost ? unbooked_nusd : 0;
 }
 
-/* A reset by the network may take a while to reach the provider, and may take an answer with it that was sent whole. */
-static bool was_lost_at_once(const struct scenario *s, const struct attempt *attempt)
-{
-	uint64_t took_ns = (attempt->closed_ns ? attempt->closed_ns : attempt->whole_ns) - attempt->asked_ns;
-
-	if (s->terms.resets)
-		return took_ns <= NS_PER_S + scenario_held_up_ns(s);
-	return attempt->dropped && took_ns <= NS_PER_S / 2;
-}
-
 /*
  * A pooled connection that ends at once and without a byte looks like one that its server closed while it was idle, so
  * the gateway sends the request once more. Without a reservation, the receipt does not tell. At most the bill of the
@@ -76,7 +66,7 @@ static int64_t sent_again_nusd(const struct scenario *s, const struct call *call
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 
-		if (attempt->reused && n != call->served_by && was_lost_at_once(s, attempt))
+		if (attempt->reused && n != call->served_by && bill_was_lost_at_once(s, attempt))
 			nusd += invoice_attempt_nusd(s, attempt);
 	}
 	return MIN(nusd, unbooked_nusd);

@@ -6,6 +6,16 @@
 #define SENT_LATE_NS (20 * NS_PER_MS)
 #define WRONG(s, ...) scenario_break((s), "receipts say what happened", __VA_ARGS__)
 
+/* A reset by the network may take a while to reach the provider, and may take an answer with it that was sent whole. */
+bool bill_was_lost_at_once(const struct scenario *s, const struct attempt *attempt)
+{
+	uint64_t took_ns = (attempt->closed_ns ? attempt->closed_ns : attempt->whole_ns) - attempt->asked_ns;
+
+	if (s->terms.resets)
+		return took_ns <= NS_PER_S + scenario_held_up_ns(s);
+	return attempt->dropped && took_ns <= NS_PER_S / 2;
+}
+
 int64_t bill_cost_nusd(const struct receipt *receipt)
 {
 	return receipt->provider_cost_nusd + receipt->platform_fee_nusd;
@@ -214,6 +224,10 @@ static bool was_bought(struct scenario *s, const struct call *call, const struct
 		/* A request is sent again if its reused connection is reset, so this may be the served one's first. */
 		if (s->terms.resets && n < call->served_by && attempt->provider == served->provider &&
 			attempt->model == served->model)
+			continue;
+		/* A reused connection that ends at once and without a byte looks like one that was closed while idle. */
+		if (attempt->reused && attempt->dropped && bill_was_lost_at_once(s, attempt) &&
+			attempt->closed_ns < served->begun_ns)
 			continue;
 		if (n != call->served_by && attempt->model == model_named(outrun->model) &&
 			attempt->provider == provider_named(outrun->provider) &&

@@ -10,6 +10,9 @@
 
 int64_t bill_cost_nusd(const struct receipt *receipt);
 
+/* Whether its connection ended so soon that the gateway may take it for one that was closed while idle. */
+bool bill_was_lost_at_once(const struct scenario *s, const struct attempt *attempt);
+
 /* Of any receipt. Counts what was outrun. */
 void bill_check(struct scenario *scenario, const struct call *call, const struct receipt *receipt);
 
