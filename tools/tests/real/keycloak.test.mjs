@@ -190,6 +190,7 @@ const tests = {
     await tab.click("Close");
     assert.equal((await call(world, secret)).status, 402);
     await tab.top.getByRole("link", { name: "ranker" }).click();
+    await tab.sees("Refusing since");
     assert.match(await banner(), /^Refusing since .*Its own daily budget/);
     await raise("0.5");
     assert.equal((await call(world, secret)).status, 200);

@@ -174,11 +174,12 @@ const tests = {
     assert.deepEqual([await tab.top.locator(".banner").count(), (await call(world, "mia")).status], [0, 200]);
     await tab.inspect("people-8-developer-raised");
     const { id } = (await admin(world, "GET", "people?search=mia")).data[0],
-      { budget, until } = await admin(world, "GET", `people/${id}?team=search`);
+      { in_force, until } = await admin(world, "GET", `people/${id}?team=search`);
     assert.deepEqual(
-      [budget.monthly_usd, budget.per_request_usd, Date.parse(until)],
-      [nusd("5"), nusd("0.1"), monthEndMs],
+      in_force.map(({ field, value, source }) => `${field} ${value} ${source}`),
+      ["monthly_usd 5 own_in_team", "per_request_usd 0.1 team"],
     );
+    assert.equal(Date.parse(until), monthEndMs);
     assert.deepEqual(await budgetsOf(world), { ...before, "mia@example.com": ["own_in_team", nusd("5")] });
     const teammate = await runOut(world, "noah");
     assert.deepEqual([teammate.status, teammate.error.scope_name, teammate.calls], [402, "noah@example.com", calls]);

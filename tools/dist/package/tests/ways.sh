@@ -71,7 +71,8 @@ start_until() { # PATTERN COMMAND...: leaves it running
 first_answer() { # COMMAND...: one that starts the gateway without a configuration
 	go_offline
 	start_until 'export OPENAI_API_KEY=' "$@"
-	key=$(sed -n 's/.*export OPENAI_API_KEY=//p' "$output")
+	# Without a terminal, the gateway names the key's file.
+	key=$(cat "${image:-$root}$(grep 'export OPENAI_API_KEY=' "$output" | cut -d"'" -f2)")
 	contains '"role":"assistant","content":"[^"]' "$("${network[@]}" curl -sS --noproxy '*' --max-time 60 \
 		http://127.0.0.1:8080/v1/chat/completions -H "Authorization: Bearer $key" -H 'Content-Type: application/json' \
 		-d '{"model":"demo","messages":[{"role":"user","content":"Say hello."}]}')"

@@ -53,7 +53,7 @@ const HABITS = {
   busy: [],
   musing: [],
   novel: [],
-  dear: ["cache"],
+  dear: [],
   sequential: ["tools"],
   pondering: ["stream", "tools"],
   rerouted: USUAL_CHECKS,
@@ -130,6 +130,11 @@ const habits = {
       },
     ]),
   ),
+
+  async "a check that --max-usd cannot pay for is skipped"(world) {
+    const { failed, skipped, said } = await verify(world, "dear", "--max-usd", 0.3);
+    assert.deepEqual([failed, skipped], [[], ["cache"]], said);
+  },
 
   async "the provider's bill stays within --max-usd"(world) {
     for (const [model, most] of [
