@@ -272,6 +272,7 @@ static bool promise(struct escrow_account *account, struct escrow_claim *claim, 
 		claim->charged = account->own.row.charged;
 	}
 	claim->promised = true;
+	account->last_amount = claim->amount;
 	list_remove(&claim->link);
 	return true;
 }
@@ -305,7 +306,7 @@ void escrow_serve_claims(struct escrow_account *account)
 
 /*
  * Raises the block by a step before calls need it. The next step is charged when half of the last is left, so that
- * calls seldom wait for the disk.
+ * calls seldom wait for the disk. A crash writes the step off, so only claims that the lease covers widen it.
  */
 void escrow_charge_ahead(struct escrow_account *account)
 {

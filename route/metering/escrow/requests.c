@@ -62,12 +62,10 @@ static void queue(struct escrow *escrow, struct escrow_claim *claim)
 	claim->account = account;
 	account->claim_count++;
 	account->used_ns = escrow->now_ns;
-	if (claim->request->is_forecast) {
+	if (claim->request->is_forecast)
 		escrow_add_forecast(account, claim->amount);
-	} else {
-		account->last_amount = claim->amount;
+	else
 		list_append(&account->claims, &claim->link);
-	}
 	escrow_account_wake(account);
 }
 
