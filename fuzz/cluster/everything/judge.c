@@ -42,6 +42,12 @@ static bool power_cut_may_lose(const struct order *order)
 	       (site->state == SITE_DESTROYED ? site->power_cut_ns : site->machine->forgot_ns) >= order->first->sent_ns;
 }
 
+/* A stop ends a stream whose client has left, and the node gives its lease back before it is down. */
+static bool is_being_cut(const struct order *order)
+{
+	return order->first->ended && order->site->machine && order->site->machine->state == MACHINE_DRAINING;
+}
+
 /* Whether its node must have booked exactly its bill. The search for an unconfirmed batch needs the right time. */
 static bool is_exact(const struct order *order)
 {
@@ -53,7 +59,8 @@ static bool is_exact(const struct order *order)
 		return order->first->status >= 400;
 	if (order->hang_ups || power_cut_may_lose(order) || site->had_crashed)
 		return false;
-	return order->done_ns || (!order->interrupted && strcmp(order->model, PLAIN_MODEL) != 0);
+	return order->done_ns ||
+	       (!order->interrupted && !is_being_cut(order) && strcmp(order->model, PLAIN_MODEL) != 0);
 }
 
 /* Whether the other nodes must know its bill without its node. */
