@@ -85,7 +85,8 @@ static void reply(struct limit_rights *rights, const struct escrow_request *requ
 			escrow_of(rights->owner->book->escrow), &request->claims[request->refused].terms.id);
 	if (request->verdict == ESCROW_ELSEWHERE && request->refused < request->count && !rights->is_fallback)
 		rights->stranded_nusd = escrow_stranded_nusd(&request->claims[request->refused]);
-	rights->stays_out_of_reach = request->verdict == ESCROW_ELSEWHERE && request->lacks_voters;
+	if (request->verdict != ESCROW_GRANTED) /* the grant of a lowered claim keeps the reason for lowering it */
+		rights->stays_out_of_reach = request->verdict == ESCROW_ELSEWHERE && request->lacks_voters;
 	shard_send(rights->owner->shard, &rights->message, limit_rights_answered,
 		cluster_thread(rights->owner->book->cluster));
 }
