@@ -62,11 +62,15 @@ static size_t part_capacity(size_t least_bytes)
 	return roundup(least_bytes + HEADERS_BYTES, HUGE_PAGE_BYTES) - HEADERS_BYTES;
 }
 
-/* Starts a new part of a body of unknown length, since growing one buffer would copy a large body on the shard. */
+/*
+ * Starts a new part of a body of unknown length, since growing one buffer would copy a large body on the shard. Each
+ * adds only half, because what the last one leaves unused counts against the call's memory.
+ */
 static bool begin_part(struct attempt *attempt, size_t least_bytes)
 {
 	struct collected *collected = &attempt->collected;
-	size_t capacity = part_capacity(collected->before_bytes + collected->body.size + least_bytes);
+	size_t half_bytes = (collected->before_bytes + collected->body.size) / 2;
+	size_t capacity = part_capacity(MAX(half_bytes, OFFLOAD_BYTES) + least_bytes); /* as make_room() knows a part */
 	struct collected *before =
 		arena_alloc(&attempt->request->arena, sizeof(*before) + capacity + BUFFER_PADDING_BYTES);
 
@@ -153,7 +157,7 @@ bool collect_detach(struct attempt *attempt)
 /* ---- reading: results as in struct reading ---- */
 
 /* The parts go in their order, so that only one huge page of `whole` is half filled at a time. */
-/* NOLINTNEXTLINE(misc-no-recursion): each part doubles the size, so they are few */
+/* NOLINTNEXTLINE(misc-no-recursion): each part adds half of the size, so they are few */
 static void move_parts(char *whole, const struct collected *part, bool discards)
 {
 	if (part->before)
