@@ -36,8 +36,7 @@ const hangUp = (call, response) => (response.socket.destroy(), response);
 const breakOff = (call, response) => (
   response
     .writeHead(200, call.body.stream ? EVENTS : { "content-length": 99 })
-    .write(call.body.stream ? chunk({ role: "assistant" }) : "{"),
-  response.socket.end(),
+    .write(call.body.stream ? chunk({ role: "assistant" }) : "{", () => response.socket.end()),
   response
 );
 const told = (world, { status, headers }) => [status, headers["x-should-retry"], world.calls.length];

@@ -167,7 +167,7 @@ function startParts() {
       const breaks = name.startsWith("broken"), parts = PARTS[name.replace(/\d/, "")];
       response.writeHead(200, { "content-type": "text/event-stream" });
       (anthropic ? sayAnthropic : sayOpenai)(response, parts, breaks);
-      if (breaks) response.socket.end();
+      if (breaks) setImmediate(() => response.socket.end()); // Node.js sends what was written only after this tick.
       else response.end();
     });
   });
