@@ -23,6 +23,9 @@ ifeq ($(origin AR),default)
 AR := $(if $(findstring clang,$(CC)),ar,$(CROSS_COMPILE)gcc-ar)
 endif
 
+# For what has to work on a plain Debian, whichever compiler comes first in PATH.
+debian_compiler := CC=/usr/bin/gcc CXX=/usr/bin/g++ AR=/usr/bin/gcc-ar
+
 ifeq ($(V),1)
 Q :=
 say :=
@@ -176,8 +179,10 @@ common += -flto=auto
 links += -flto=auto -O3
 endif
 
-c_flags := -std=c17 $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
-cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
+# C23 and C++23, under the names that Debian 12's compilers know too.
+c_flags := -std=c2x $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
+# Debian's Abseil includes <ciso646>, which has a #warning since C++20.
+cc_flags := -std=c++2b $(warnings) -Wno-cpp $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # Only a static link needs the last.

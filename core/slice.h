@@ -89,7 +89,7 @@ static inline struct slice slice_after(struct slice s, size_t count)
 {
 	if (count < s.size)
 		return slice_of(s.data + count, s.size - count);
-	return slice_of((const char *)((uintptr_t)s.data + s.size), 0); /* C17 does not define NULL + 0 */
+	return slice_of((const char *)((uintptr_t)s.data + s.size), 0); /* C23 does not define NULL + 0 */
 }
 
 /* Takes what stands before the first `separator` off `*rest`, with the separator; without one all, leaving NULL data.

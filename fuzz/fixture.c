@@ -113,11 +113,11 @@ struct request *fixture_open_request(unsigned key)
 		.settings = snapshot->settings,
 		.held = {.find_owner = find_nobody},
 		.holds = 1,
-		.id_text = "req_01234567890123456789012345",
 		.received_ns = world.shard.now_ns,
 		.received_wall_ns = shard_wall_ns(&world.shard),
 		.dialect = &dialect_openai,
 		.key = &snapshot->settings->keys[key]};
+	memcpy(request->id_text, "req_01234567890123456789012345", sizeof(request->id_text));
 	assert(request->http);
 	request->http->peer.ss_family = AF_INET;
 	request->client = &request->http->peer;

@@ -112,9 +112,10 @@ plain-twins: | $(auto_conf) $(fetched)
 		$(CC) $(c_flags) -DSIMD_OFF -fno-lto -S "$$file" -o /dev/null || exit 1; done
 
 # The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
+# It also shows that the sources compile with Debian's own compiler.
 minimal: $(libraries)
 	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
-	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
+	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) $(debian_compiler) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
 
 # The program under TSan, unoptimised for the same reason. No unity file is used here, so that one build of the tests shows
 # that each source compiles by itself.
@@ -340,7 +341,7 @@ linters := $(DEPS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
 
 lint:
 	$(Q)tools/build/setup/packages install lint
-	$(Q)[ -x $(linters)/bin/mypy ] || { /usr/bin/python3 -m venv $(linters) && \
+	$(Q)[ -x $(linters)/bin/mypy ] || { tools/build/setup/venv $(linters) && \
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py $(PART)
 

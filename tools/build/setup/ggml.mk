@@ -1,5 +1,5 @@
 # Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-VERSION. All builds share the result, so it takes
-# neither their CC nor their CFLAGS.
+# Debian's compiler, and neither their CC nor their CFLAGS.
 
 include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk
 
@@ -10,7 +10,7 @@ exported := $(addprefix ggml_,init free reset set_no_alloc new_tensor_2d view_3d
 	graph_compute_with_ctx)
 
 # bert.c asks the processor for these instructions before its first call.
-ifneq ($(filter x86_64-%,$(shell $(CROSS_COMPILE)gcc -dumpmachine)),)
+ifneq ($(filter x86_64-%,$(shell /usr/bin/$(CROSS_COMPILE)gcc -dumpmachine)),)
 architecture := x86
 machine := -mavx2 -mfma -mf16c
 else
@@ -30,17 +30,17 @@ $(optimised:%=src/%.o): flags += -O3
 ggml.o: $(objects)
 	$(CROSS_COMPILE)ld -r --gc-sections --force-group-allocation $(exported:%=--require-defined=%) $^ -o draft.o
 	$(CROSS_COMPILE)objcopy --strip-unneeded $(exported:%=--keep-global-symbol=%) draft.o
-	$(CROSS_COMPILE)g++ -shared -Wl,--no-undefined draft.o -o trial.so
+	/usr/bin/$(CROSS_COMPILE)g++ -shared -Wl,--no-undefined draft.o -o trial.so
 	mv draft.o $@
 
 %.o: %.c
-	$(CROSS_COMPILE)gcc $(flags) -c $< -o $@
+	/usr/bin/$(CROSS_COMPILE)gcc $(flags) -c $< -o $@
 
 %.o: %.cpp
-	$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
+	/usr/bin/$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
 
 # It has the name of a C source.
 src/backend.o: src/ggml-cpu/ggml-cpu.cpp
-	$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
+	/usr/bin/$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
 
 .DELETE_ON_ERROR:

@@ -14,7 +14,6 @@ INTEL_IPSEC_MB_VERSION := 2.0
 GGML_VERSION := 1.1.1
 
 # Taken from the running release, as packages. The least versions are those the code was written and measured with.
-MIN_GCC := 12
 MIN_SIMDJSON := 3.0.1
 MIN_LLHTTP := 8.1.0~
 MIN_XXHASH := 0.8.1
@@ -26,7 +25,7 @@ MIN_CMOCKA := 1.1.5
 
 # For `make lint`, from PyPI. Its other tools are those of the running release. Node.js, eslint and the SDKs that the
 # tests use are pinned in tools/tests/package-lock.json.
-RUFF_VERSION := 0.17.8
+RUFF_VERSION := 0.17.9
 MYPY_VERSION := 2.5.0
 
 # The peers of `make bench` that do not come from Debian: nginx and its OpenSSL from conda-forge, LiteLLM and TensorZero from PyPI.

@@ -1,12 +1,12 @@
 # Compiles the parts of wolfSSL that wolfssl_options.h turns on. It runs in DEPS/wolfssl-VERSION and shares the jobs of the
-# main make. All builds share the result, so it takes neither their CC nor their CFLAGS.
+# main make. All builds share the result, so it takes Debian's compiler, and neither their CC nor their CFLAGS.
 
 include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk
 
 protocol := ssl internal tls13 tls keys wolfio
 algorithms := asn sp_int ecc aes rsa dh curve25519 ed25519 ge_operations chacha poly1305 md5 sha sha256 sha512 sha3 siphash \
 	chacha20_poly1305 hash hmac kdf pwdbased random signature wc_encrypt coding cpuid error logging memory wc_port wolfmath
-compiler := $(CROSS_COMPILE)gcc
+compiler := /usr/bin/$(CROSS_COMPILE)gcc
 
 ifneq ($(filter x86_64-%,$(shell $(compiler) -dumpmachine)),)
 algorithms += sp_x86_64 $(addsuffix _asm,sp_x86_64 aes aes_gcm chacha poly1305 fe_x25519 sha256 sha512 sha3)

@@ -59,7 +59,8 @@ programs_from := $B$(if $(CROSS_COMPILE)$(findstring clang,$(CC)),,$(if $(filter
 # The training build has shown the warnings. This one would add some about code that the training never ran.
 use_profile := -flto=auto -fprofile-use -fprofile-partial-training -w
 counts := $B/training/counts
-make_with = +$(MAKE) B=$1 DEPS=$(DEPS) PROFILE_COUNTS=$(counts) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
+# A later compiler would need a C++ runtime that Debian 12 lacks, and that its security updates do not cover.
+make_with = +$(MAKE) B=$1 DEPS=$(DEPS) $(debian_compiler) PROFILE_COUNTS=$(counts) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
 
 $B/training/.config: $(config)
 	$(Q)mkdir -p $(@D) && cp $< $@
