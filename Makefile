@@ -163,6 +163,7 @@ common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
 cc_only := $(if $(findstring clang,$(CC)),-fno-sanitize=function)
 else ifeq ($(CONFIG_SANITIZE_THREADS),y)
 common += -O1 -fsanitize=thread
+links += -Wl,--version-script=tools/tests/tsan.version
 else
 common += -O3 $(FORTIFY)
 endif
