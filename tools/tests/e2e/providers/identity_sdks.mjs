@@ -23,8 +23,9 @@ const world = { build, folder, cloud },
 const wayNamed = (name) => ways.find((way) => way.name === name);
 
 // Headers of HTTP itself and the SDKs' telemetry. The mock has verified those that sign, and `verified` says who signed.
+// x-amzn-extended only asks for the account's id, which the gateway does not use.
 const NOT_COMPARED =
-  /^(host|connection|content-length|accept|accept-encoding|user-agent|x-amz-date|x-amz-security-token|amz-sdk-.*|x-goog-api-client|x-client-.*|x-ms-.*|client-request-id)$/;
+  /^(host|connection|content-length|accept|accept-encoding|user-agent|x-amz-date|x-amz-security-token|x-amzn-extended|amz-sdk-.*|x-goog-api-client|x-client-.*|x-ms-.*|client-request-id)$/;
 
 function essence({ method, target, query, form, json, headers, verified, status }) {
   const compared = Object.entries(headers).filter(

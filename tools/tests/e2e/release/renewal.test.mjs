@@ -18,7 +18,7 @@ const standIns = (folder) => ({
     *"source c-ares="*) to=c-ares-${WOLFSSL} ;; *) exit ;; esac
     case "$OFFERED" in *broken) exit 1 ;; esac
     grep -qs snapshot.debian.org parts/next.list || [ "\${to%-*}" != "$REPLACED" ] || to=$REPLACED-99
-    mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src lib/include lib/x86_64 lib/avx2_t1 lib/avx2_t2 && touch debian/copyright && cp ${folder}/configure .
+    mkdir $to && cd $to && mkdir -p debian/patches wolfssl wolfcrypt/src src lib/include lib/x86_64 lib/avx2_t1 lib/avx2_t2 lib/avx512_t2 && touch debian/copyright && cp ${folder}/configure .
     echo "$DEBIAN_PATCH" >debian/patches/series`,
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",

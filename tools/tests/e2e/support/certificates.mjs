@@ -9,7 +9,8 @@ export function issue(folder, name, { days = 90, names = `DNS:${name}`, rsa = fa
   const openssl = (...args) => execFileSync("openssl", args, { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
   if (!fs.existsSync(at("issuer.pem"))) {
     openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", "issuer.key");
-    openssl("req", "-x509", "-new", "-key", "issuer.key", "-subj", "/CN=issuer of the tests", "-days", "90", "-out", "issuer.pem");
+    openssl("req", "-x509", "-new", "-key", "issuer.key", "-subj", "/CN=issuer of the tests", "-days", "90", "-out", "issuer.pem",
+      "-addext", "keyUsage=critical,keyCertSign"); // Python refuses an issuer without it.
   }
   if (rsa) openssl("genrsa", "-out", `${name}.key`, "2048");
   else openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", `${name}.key`);
