@@ -14,6 +14,7 @@ const keys = {
 };
 const world = await openCalls(process.argv[2], 3, {
   keys,
+  reservations: "worst_case",
   providers: [{ name: "own", timeouts: { idle_ms: 2 * STREAM_MS } }],
   models: [{ id: "m", provider: "own", price: { input: 1000, output: 1 } }],
 });

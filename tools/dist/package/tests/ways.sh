@@ -163,8 +163,8 @@ way_service() {
 	apt_install systemd-sysv dbus linux-image-cloud-amd64 curl "/tmp/$deb"
 	as_root "dpkg --purge tollgate; mv /tmp/$deb /opt/tollgate.deb" # its dependencies stay
 	install "$here/service.sh" "$build/mockllm" "$root/opt"
-	# The package contains these libraries, so the simulator brings its own.
-	ldd "$build/mockllm" | awk '/simdjson|re2|absl/ { print $3 }' | xargs install -t "$root/opt"
+	# The package contains these libraries, so the simulator brings its own. It may also need a later C++ runtime.
+	ldd "$build/mockllm" | awk '/simdjson|re2|absl|stdc/ { print $3 }' | xargs install -t "$root/opt"
 	umount "$root/proc"
 	mkfs.ext4 -q -d "$root" "$work/way/disk" 8G
 	timeout 1800 qemu-system-x86_64 -cpu max -m 2G -nic none -nographic -no-reboot -kernel "$root/vmlinuz" \
