@@ -130,6 +130,7 @@ const cut = {
     const ids = (await Promise.all(asked.slice(0, -1))).map(({ json }) => json.id);
     leaving.abort();
     await assert.rejects(asked.at(-1));
+    await eventually(async () => !(await waitingCount(world)), "the gateway to see that the client has left");
     assert.ok(ids.length > 0 && ids.length < 29, `the budget admitted ${ids.length} of 30`);
     for (const id of ids)
       assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
