@@ -121,7 +121,6 @@ enum call_step session_plan(struct call *call)
 		return call_refuse_memory(call);
 	memcpy(session->candidates, plan.candidates, plan.candidate_count * sizeof(*plan.candidates));
 	session->candidate_count = plan.candidate_count;
-	call->error = no_deployment;
 	return CALL_NEXT;
 }
 
@@ -366,6 +365,8 @@ enum call_step session_connect(struct call *call)
 {
 	struct realtime_session *session = session_of(call);
 
+	if (!session->tried_count) /* later, the latest attempt has left its error */
+		call->error = no_deployment;
 	while (session->tried_count < session->candidate_count &&
 		call->receipt.attempt_count < call->request->settings->routing.max_attempts)
 		if (start_attempt(session, &session->candidates[session->tried_count++]))
