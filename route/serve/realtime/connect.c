@@ -365,7 +365,7 @@ enum call_step session_connect(struct call *call)
 {
 	struct realtime_session *session = session_of(call);
 
-	if (!session->tried_count) /* later, the latest attempt has left its error */
+	if (!call->receipt.attempt_count) /* a failed attempt has left its own error */
 		call->error = no_deployment;
 	while (session->tried_count < session->candidate_count &&
 		call->receipt.attempt_count < call->request->settings->routing.max_attempts)
