@@ -138,7 +138,7 @@ LAST_CALL_SEED, CUT_SEND_SEED, STRANDED_SEED = 3_139_831_357, 2_177_820_851, 81_
 BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED, LATE_WAIT_SEED = 6_070_105_052, 6_070_105_057, 5_070_105_082, 7_091_234_100
 LONG_REPEAT_SEED, LOAN_AHEAD_SEED, OTHER_CHANGE_SEED, LEFT_ALONE_SEED = 70_105_053, 70_105_095, 91_234_049, 91_234_046
 ABSENT_PERSON_SEED, SPACES_SEED, LATE_VOTER_SEED, LOCKSTEP_SEED = 123_456_047, 9_123_456_110, 156_789_062, 66_070_806
-PAUSED_SESSION_SEED = 4_163_219_561
+PAUSED_SESSION_SEED, UNADMITTED_HIT_SEED = 4_163_219_561, 2_029_726_685
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -177,6 +177,7 @@ def of_one_gateway(build: str, start: int) -> Iterator[Job]:
     yield seeded("sim: a call waits after a failed attempt, and is refused", sim, LATE_WAIT_SEED - 1, LATE_WAIT_SEED)
     yield seeded("sim: an estimate has the spaces that an earlier count lacks", sim, SPACES_SEED - 1, SPACES_SEED)
     yield seeded("sim: a session waits for money, and then finds no deployment", sim, PAUSED_SESSION_SEED - 1, PAUSED_SESSION_SEED)
+    yield seeded("sim: a client leaves a cache hit before its admission", sim, UNADMITTED_HIT_SEED - 1, UNADMITTED_HIT_SEED)
     for seed in (BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED):
         yield seeded(f"sim: an estimate has all its text in {seed}", sim, seed - 1, seed)
     for name, seed in REPEATED_SEEDS.items():

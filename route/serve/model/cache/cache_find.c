@@ -364,6 +364,7 @@ enum cache_found cache_found(struct model_call *call)
 enum call_step cache_serve(struct model_call *call, enum cache_status status)
 {
 	call->cache->status = status;
+	call->cache->awaits_admission = true;
 	plan_begin(&call->plan);
 	return CALL_PRICE;
 }

@@ -208,6 +208,7 @@ enum call_step step_play(struct call *base)
 	struct call_cache *cache = call->cache;
 	struct arena *arena = &call->request->arena;
 
+	cache->awaits_admission = false;
 	if (cache->status != CACHE_SHARED)
 		base->overhead_ns = clock_monotonic_ns() - call->payload.complete_ns;
 	if (cache->entry.dropped.size && cache->entry.api == call->payload.api)

@@ -201,7 +201,8 @@ void cache_end(struct model_call *call)
 	cache_leave_flight(call);
 	if (cache->lingers)
 		cache_stop_lingering(call);
-	if (call->base.outcome == OUTCOME_REFUSED) { /* the cache did not serve the call */
+	/* The cache did not serve the call. A start would count it in the limits if its receipt named a provider. */
+	if (call->base.outcome == OUTCOME_REFUSED || cache->awaits_admission) {
 		if (call_is_cached(call))
 			call->choice = (struct call_choice){0}; /* nothing was ranked */
 		call->cache = NULL;
