@@ -39,6 +39,11 @@ const VECTORS = { model: "small", input: Array(500).fill("word"), dimensions: 30
 
 const isIdle = async (world) => (await metric(world, "tollgate_requests_in_flight")) + (await heldBytes(world)) === 0;
 
+// The bound is lower until the gateway has given back what the last test left. Half of such a bound is too little, since
+// a large response would fit beside it once the bound has risen.
+const isFull = async (world) =>
+  (await heldBytes(world)) >= Math.max(80 * MIB, (await metric(world, "tollgate_held_limit_bytes")) / 2);
+
 // Runs `test` while the team t0 has half of all memory in calls at a slow provider, and a large call that waits for room.
 async function whileFull(world, script, test) {
   const waiting = [],
@@ -59,7 +64,7 @@ async function whileFull(world, script, test) {
     return { request, response: responses.at(-1) };
   };
   try {
-    while ((await heldBytes(world)) < (await metric(world, "tollgate_held_limit_bytes")) / 2) {
+    while (!(await isFull(world))) {
       start(FILLER);
       await until(() => waiting.length === responses.length, "a call reaches the provider");
     }
