@@ -13,6 +13,7 @@ import {
   withGateway,
   writeFile,
 } from "../support/identities.mjs";
+import { connect, startRealtimeProvider } from "../support/sockets.mjs";
 
 const NO_TOKEN = /^The gateway has no valid token for the provider/;
 
@@ -221,6 +222,25 @@ const tests = {
         assert.equal(error.message, "You sent [redacted].");
       },
     );
+  },
+
+  // That provider takes none of the cloud's tokens. With one attempt, the token is renewed but cannot be tried.
+  async "a realtime session whose token is rejected gets the provider's error, with or without a repeat"(world) {
+    const realtime = await startRealtimeProvider(),
+      providers = [{ ...own(world.cloud), kind: "openai", base_url: `${realtime.url}/v1` }],
+      models = [{ id: "voice", provider: "own", upstream_model: "gpt-realtime" }];
+    try {
+      for (const max_attempts of [1, 2]) {
+        const more = { models, routing: { retries: { max_attempts } } };
+        await withGateway(world, { providers, more }, async ({ base }) => {
+          const { status, error } = await connect(new URL(base), "/v1/realtime?model=voice");
+          assert.deepEqual([max_attempts, status, error?.code], [max_attempts, 502, "upstream_error"]);
+          assert.match(error.message, /status 401/);
+        });
+      }
+    } finally {
+      realtime.close();
+    }
   },
 
   async "a key file follows Kubernetes' swap of links, and a new key ends the rejection of the old one"(world) {
