@@ -17,7 +17,7 @@ import {
   openAccount,
   waitingCount,
 } from "../support/billed.mjs";
-import { eventually, startGateway } from "../support/harness.mjs";
+import { eventually, startGateway, until } from "../support/harness.mjs";
 import { EVENTS, chunk, event, openScripted } from "../support/scripted_world.mjs";
 
 const PRICE = "price: { input: 1, cached_input: 0.1, output: 10 }";
@@ -118,22 +118,22 @@ const cut = {
       return response;
     });
     const request = { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 };
-    const leaving = new AbortController(),
-      asked = [];
+    const asked = [];
     while (asked.length < 30 && !(await waitingCount(world))) {
-      asked.push(world.ask("/v1/responses", request, { ...account.options, signal: leaving.signal }));
+      asked.push(world.ask("/v1/responses", request, account.options));
       await eventually(
         async () => open.length + (await waitingCount(world)) === asked.length,
         "the call to run or wait",
       );
     }
-    const ids = (await Promise.all(asked.slice(0, -1))).map(({ json }) => json.id);
-    leaving.abort();
-    await assert.rejects(asked.at(-1));
-    await eventually(async () => !(await waitingCount(world)), "the gateway to see that the client has left");
-    assert.ok(ids.length > 0 && ids.length < 29, `the budget admitted ${ids.length} of 30`);
-    for (const id of ids)
+    const ids = (await Promise.all(asked)).map(({ json }) => json.id);
+    const cancel = async (id) =>
       assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
+    // The last one waits for money in the background, and would take what the others free.
+    await cancel(ids.pop());
+    await until(async () => !(await waitingCount(world)), "the waiting response to end");
+    assert.ok(ids.length > 0 && ids.length < 29, `the budget admitted ${ids.length} of 30`);
+    for (const id of ids) await cancel(id);
     // The gateway looks at a background response once a second.
     await new Promise((looked) => setTimeout(looked, 1500));
     for (const { body, response } of open) {
