@@ -141,7 +141,7 @@ const cut = {
       const last = { ...object, status: "incomplete", incomplete_details: { reason: "max_output_tokens" }, usage };
       response.end(body.stream ? named("response.incomplete", { response: last }) : undefined);
     }
-    account.calls = ids.length;
+    account.calls = asked.length;
     assert.ok((await judge(world, account)).exact);
   },
 
