@@ -147,6 +147,8 @@ static void on_leaving(struct ask *ask)
 	struct machine *machine = ask->machine;
 
 	end_change(ask);
+	/* Unless it refuses, the node gives up its vote, and does not get it back if it is started again. */
+	history_of(machine)->removed_needed_voter |= ask->status != 409 && history_of(machine)->leaver_is_needed;
 	site_of(machine)->asked_to_leave &= ask->status == 200;
 	if (ask->status != 200 || machine->state != MACHINE_UP || machine->up_ns > ask->sent_ns)
 		return;
@@ -164,6 +166,7 @@ static void leave(struct machine *machine)
 		(machine->index == 0 && machine->world->seed_count == 1) || machine == history->doomed ||
 		(votes(machine) && !has_spare_voter(history)))
 		return;
+	history->leaver_is_needed = votes(machine) && lacks_living_spare_voter(history);
 	begin_change(history);
 	site_of(machine)->asked_to_leave = true;
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
