@@ -192,7 +192,7 @@ struct history { /* the world's context */
 	/* The operator. */
 	bool may_destroy, may_leave;
 	bool removed_needed_voter;        /* the operator did, and left fewer than three that live */
-	bool leaver_is_needed;            /* so would the latest request to leave */
+	bool leaver_is_needed;            /* the node last told to leave is one of the last three that live */
 	struct machine *doomed, *cashier; /* the latter was last made the owner of the balance */
 	struct sim_event destruction;
 	uint64_t busy_until_ns;       /* a change of the voters may be under way */

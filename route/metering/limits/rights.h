@@ -24,7 +24,7 @@ struct limit_rights {
 	struct budget_refusal *refusal; /* gets the reason; may be NULL */
 	bool is_fallback;               /* then `refusal` has a reason, which only money out of reach replaces */
 	bool granted;
-	bool stays_out_of_reach; /* it was refused, and no takeover can bring the money back */
+	bool stays_out_of_reach; /* no takeover can bring back the money that its last refusal lacked */
 	/* Between the owner shard and the cluster's thread. */
 	bool drawing;         /* free tokens come first */
 	uint8_t verdict;      /* enum escrow_verdict */

@@ -32,7 +32,7 @@ struct call_cache {
 	uint32_t similarity_ppm;
 	int64_t savings_nusd;
 	struct playback *playback;
-	bool awaits_admission; /* it has found its response, and the limits have yet to let it have that */
+	bool awaits_admission; /* the call has a hit, but has not passed its limits yet */
 	bool client_is_slow;
 	struct timer timer; /* for a playback's next slice, or a leader's check of its followers */
 	/* Single-flight. */
