@@ -34,11 +34,7 @@ static enum call_step refuse(const struct call *call, const struct limit_request
 
 uint64_t money_draw_pause_ns(const struct call *call, uint64_t most_ns)
 {
-	struct worker *worker = call->request->worker;
-
-	if (!CONFIG(CLUSTER) || !worker->services->cluster || !call_run_has_budget(call))
-		return most_ns;
-	return most_ns - rand_below(&worker->shard->rand, most_ns / 2);
+	return most_ns - rand_below(&call->request->worker->shard->rand, most_ns / 2);
 }
 
 void money_note_wait(struct call *call, const char *scope, int64_t reservation_nusd, uint32_t fitting_tokens)

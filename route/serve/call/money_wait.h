@@ -11,8 +11,8 @@
 #define MONEY_PAUSE_NS (250 * NS_PER_MS)
 
 /*
- * The pause before a call asks for money again. Calls of one run at two nodes each withdraw when they see the other's
- * claim, so with equal pauses they would meet again without end. Their pauses are therefore drawn, from half of
+ * The pause before a call asks for money again. Two calls that ask at once may each get a part of what the other needs,
+ * and then both give it back. With equal pauses they would meet again without end, so a pause is drawn, from half of
  * `most_ns`.
  */
 uint64_t money_draw_pause_ns(const struct call *call, uint64_t most_ns);

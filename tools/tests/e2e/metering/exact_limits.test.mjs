@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { WebSocket } from "ws";
 import { ownClock } from "../../faults/host.mjs";
 import { budgetRefusals, receiptOf } from "../support/admin.mjs";
-import { until } from "../support/harness.mjs";
+import { eventually, until } from "../support/harness.mjs";
 import { ASTRA, OPUS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
 
 const yaml = "reservations: worst_case\n",
@@ -355,17 +355,36 @@ const late = {
   },
 };
 
-async function openWithClock(build) {
+// Two calls that are woken together may each take a part of the money that the other needs. That takes both on one
+// shard, and the account on the other, which happens in about one round of four.
+const together = {
+  async "a lone call and a small one that have waited long do not keep each other from free money"(world) {
+    for (let round = 0; round < 16; round++) {
+      await world.openAccount(ofKey(2));
+      for (const turn of [codex(10), codex(10), codex(120, "gpt-4.1"), codex(10)])
+        await sendTogether(world, 1, () => turn);
+      world.held.shift()();
+      await until(() => world.held.length === 1, "the second call is at the provider");
+      await world.pass(10, 2);
+      world.held.shift()();
+      // The small call's wait ends after 45 s, and that would part them too.
+      await eventually(() => world.held.length > 0, "a waiting call has the free money", 30000);
+      await assertServed(world, 2);
+    }
+  },
+};
+
+async function openWithClock(build, shards) {
   const clock = ownClock();
   assert.ok(clock.env, clock.why);
   process.once("exit", clock.close);
   const world = await openParallelTurns(build, 1, {
     env: { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" },
-    shards: 1,
+    shards,
     yaml,
   });
   let offsetS = 0;
-  // Each look at the queue wakes the only shard, which then runs its due timers.
+  // Each look at the queue wakes a shard, which then runs its due timers.
   world.pass = async (seconds, waitingCount) => {
     clock.set((offsetS += seconds));
     for (let i = 0; i < 3; i++)
@@ -381,5 +400,6 @@ export const suites = [
     tests: { ...anywhere, ...onOneNode },
   },
   { name: "exact limits on three nodes", open: (build) => openParallelTurns(build, 3, { yaml }), tests: anywhere },
-  { name: "exact limits whose money does not come", open: openWithClock, tests: late },
+  { name: "exact limits whose money does not come", open: (build) => openWithClock(build, 1), tests: late },
+  { name: "exact limits whose money comes late", open: (build) => openWithClock(build, 2), tests: together },
 ];
