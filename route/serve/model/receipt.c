@@ -2,6 +2,7 @@
 #include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/call/other_model.h"
+#include "route/serve/model/conversations/background.h"
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/steps.h"
@@ -237,6 +238,8 @@ void model_fill_receipt(struct call *base)
 		auto_fill_receipt(call);
 	if (savings_may_apply(call))
 		savings_fill_receipt(call);
+	if (call->background)
+		background_fill_receipt(call);
 	keep_content(call);
 	receipt->facts = finish_inputs(call);
 }

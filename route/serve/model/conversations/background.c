@@ -149,6 +149,11 @@ static struct api_error error_of_stop(void)
 	return api_error_overloaded(SLICE("draining"), SLICE("The gateway stopped before this response was complete."));
 }
 
+static struct api_error error_of_cancellation(void)
+{
+	return api_error_of(STATUS_CLIENT_GONE, SLICE("cancelled"), SLICE("This response was cancelled."), SLICE_NONE);
+}
+
 static void look(struct timer *timer)
 {
 	struct background *background = container_of(timer, struct background, timer);
@@ -162,8 +167,7 @@ static void look(struct timer *timer)
 	else if (background->client)
 		background_accept(call);
 	else if (background->cancelled && !(attempt && unfinished_is_worth_waiting(call, attempt)))
-		cut(call, api_error_of(STATUS_CLIENT_GONE, SLICE("cancelled"), SLICE("This response was cancelled."),
-				  SLICE_NONE));
+		cut(call, error_of_cancellation());
 	else if (!background->cancelled && open_watch(background))
 		stored_get(&background->watch, on_looked);
 	else
@@ -188,6 +192,18 @@ bool background_outlives_client(struct model_call *call)
 	if (call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
 	return true;
+}
+
+/* A cancelled response may have been read on for its usage. Only a client that still reads its stream has got it. */
+void background_fill_receipt(struct model_call *call)
+{
+	const struct background *background = call->background;
+	const struct api_error error = error_of_cancellation();
+
+	if (!background->cancelled || !(background->detached || background->pinned))
+		return;
+	call->base.receipt.status = (uint16_t)error.status;
+	call->base.receipt.error = (struct receipt_error){.code = error.code, .message = error.message};
 }
 
 /* ---- its start ---- */

@@ -15,6 +15,7 @@ bool background_is_cancelled(const struct model_call *call); /* false for a call
 /* For a call that has a `background`. */
 void background_accept(struct model_call *call); /* A provider has begun, so a waiting client gets the id. */
 bool background_outlives_client(struct model_call *call);
+void background_fill_receipt(struct model_call *call);
 enum call_step background_end(struct model_call *call); /* in place of step_answer(), and again after each wait */
 
 void background_abort(struct model_shard *shard);

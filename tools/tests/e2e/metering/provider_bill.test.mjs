@@ -129,20 +129,26 @@ const cut = {
     const ids = (await Promise.all(asked)).map(({ json }) => json.id);
     const cancel = async (id) =>
       assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
+    const cancelWaiting = async (id) => {
+      await cancel(id);
+      await until(async () => !(await waitingCount(world)), "the waiting response to end");
+    };
     // The last one waits for money in the background, and would take what the others free.
-    await cancel(ids.pop());
-    await until(async () => !(await waitingCount(world)), "the waiting response to end");
+    await cancelWaiting(ids.pop());
     assert.ok(ids.length > 0 && ids.length < 29, `the budget admitted ${ids.length} of 30`);
     for (const id of ids) await cancel(id);
-    // The gateway looks at a background response once a second.
-    await new Promise((looked) => setTimeout(looked, 1500));
+    // The gateway looks at each response once a second. It has seen those cancellations when it has seen a later one.
+    asked.push(world.ask("/v1/responses", request, account.options));
+    await cancelWaiting((await asked.at(-1)).json.id);
     for (const { body, response } of open) {
       const usage = { input_tokens: 10, output_tokens: think(account, body, 8000).completion_tokens };
       const last = { ...object, status: "incomplete", incomplete_details: { reason: "max_output_tokens" }, usage };
       response.end(body.stream ? named("response.incomplete", { response: last }) : undefined);
     }
     account.calls = asked.length;
-    assert.ok((await judge(world, account)).exact);
+    const { exact, receipts } = await judge(world, account);
+    assert.ok(exact);
+    for (const { status, error } of receipts) assert.deepEqual([status, error?.code], [499, "cancelled"]);
   },
 
   async "a call that a timeout ends, or whose connection breaks, is marked incomplete and holds nothing"(world) {
