@@ -10,6 +10,7 @@ from runner import CORES
 NODE = "install the JavaScript clients"
 CLICKHOUSE = "install ClickHouse"
 PYTHON = "install the Python clients and promtool"
+REAL = "install the real agents and engines"
 # The makes, in the order in which they run.
 LIBRARY = "build the library"
 PROGRAMS = "build the programs"
@@ -37,6 +38,7 @@ def jobs(build: str) -> Iterator[Job]:
     yield Job(NODE, serial, Lane.TIMED, is_test=False)
     yield Job(PYTHON, [*serial, "setup-python", "setup-promtool"], Lane.TIMED, is_test=False)
     yield Job(CLICKHOUSE, ["tools/tests/engines/fetch_clickhouse", build], Lane.TIMED, is_test=False)
+    yield Job(REAL, ["tools/tests/real/fetch", build], Lane.TIMED, is_test=False)
     # Only a make that starts after setup-encoder links the encoder, so a test that needs it names that goal here.
     yield Job(LIBRARY, [*make, f"{build}/libtollgate.a", f"{build}/embedder.table"], Lane.BUILD, is_test=False)
     for name in (PROGRAMS, SIMULATIONS, UNIT_TESTS, SANITIZED, LAST_RELEASE, THREADS, PLANTS, MINIMAL, FUZZ_TARGETS, SANITIZED_GATEWAYS):

@@ -59,8 +59,8 @@ def choose(table: Table, tiers: Tiers, arguments: argparse.Namespace, failed: se
         return tiers.up_to(arguments.tier, tests)
     if arguments.failed:
         return [job for job in tests if job.name in failed]
-    # The name of a test does not also choose its twin of make test-sanitizers, which needs another build.
-    usual = [job for job in tests if builds.SANITIZED_GATEWAYS not in job.needs]
+    # The name of a test does not also choose its twin of make test-sanitizers or test-real, which take long to prepare.
+    usual = [job for job in tests if not job.needs.keys() & {builds.SANITIZED_GATEWAYS, builds.REAL}]
     if not (chosen := (plan.named(usual, arguments.name) or plan.named(tests, arguments.name)) if arguments.name else []):
         sys.exit(
             f"No test has '{arguments.name}' in its name. Name a unit program or an end-to-end file, as in:\n"
@@ -84,7 +84,7 @@ def print_summary(results: Results, seconds: float) -> None:
 
 def check_tiers(tests: list[Job], tiers: Tiers) -> int:
     kept = plan.read_times(plan.KEPT_TIMES)
-    for tier in TIERS[:-1]:  # times.txt lacks most jobs of the gate
+    for tier in TIERS[:-1]:  # times.txt lacks some jobs of the gate
         say("TIER", f"{tier}: {tiers.sum_s(tier, tests, kept):.0f} processor seconds in {plan.KEPT_TIMES.name}")
     stale = tiers.stale_rows(tests)
     for name in stale:

@@ -51,13 +51,13 @@ class History:
         self.times = read_times(KEPT_TIMES) | read_times(self.times_file)
         self.failed = set(self.failed_file.read_text(encoding="utf-8").splitlines() if self.failed_file.exists() else [])
 
-    def with_load(self, job: Job) -> Job:
+    def as_measured(self, job: Job) -> Job:
         time = self.times.get(job.name)
-        return replace(job, load=time.processor_s / time.wall_s) if time and time.wall_s else job
+        return replace(job, load=time.processor_s / time.wall_s, wall_s=time.wall_s) if time and time.wall_s else job
 
     def ordered(self, tests: list[Job]) -> list[Job]:
         """Cheap checks come first. Then come the longest jobs, so that all lanes end together."""
-        return sorted(map(self.with_load, tests), key=lambda job: (not job.is_cheap, -self.times.get(job.name, Time(0, 0)).wall_s))
+        return sorted(map(self.as_measured, tests), key=lambda job: (not job.is_cheap, -job.wall_s))
 
     def record(self, tests: list[Job], results: Results) -> None:
         names = {job.name for job in tests}

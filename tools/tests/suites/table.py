@@ -11,6 +11,7 @@ from builds import LIBRARY, NODE, PROGRAMS, SANITIZED, SANITIZED_GATEWAYS, lines
 from job import Job, Lane
 
 E2E_FOLDER = Path("tools/tests/e2e")
+REAL_FOLDER = Path("tools/tests/real")
 # These files measure what the gateway does with its processors, or with providers' delays, so each has the machine to itself.
 ALONE = "neighbours/neighbours operations/overload routing/shares"
 # These use Python's SDKs or promtool. tools/tests/python refuses to run for any other file.
@@ -140,11 +141,24 @@ class Table:
             command = ["env", "E2E_TIMEOUT_MS=400000", script, asan, f"{job.name}.test.mjs"]
             yield replace(job, name=f"sanitizers: {job.name}", command=command, needs=needs, packages="fuzz")
 
+    def real(self) -> Iterator[Job]:
+        """The files of make test-real. An engine takes all cores, and the slow answers only wait."""
+        needs = self.programs() | {builds.REAL: []}
+        unusual = {"engines": (Lane.ALONE, 1, 60), "queue": (Lane.ALONE, 1, 300), "slow": (Lane.TIMED, 0.1, 700)}
+        for path in sorted(REAL_FOLDER.glob("*.test.mjs")):
+            name = path.name.removesuffix(".test.mjs")
+            lane, load, wall_s = unusual.get(name, (Lane.BROWSER, 0.8, 120))
+            command = [str(REAL_FOLDER / "run"), self.build, path.name]
+            yield Job(f"test-real: {name}", command, lane, needs, "test-real", counts_tests=True, load=load, wall_s=wall_s)
+
+    def soak(self) -> Job:
+        command = ["tools/tests/node", "bench/soak.mjs", self.build]
+        return Job("soak", command, Lane.TIMED, self.programs(), "faults", load=0.3, wall_s=1200)
+
     def goals(self) -> Iterator[Job]:
         """These install and build what they need by themselves, so nothing may run beside them."""
-        for goal in ("test-real", "test-engines", "soak"):
-            yield Job(f"make {goal}", [*self.make, goal], Lane.ALONE, {NODE: []})
+        yield Job("make test-engines", [*self.make, "test-engines"], Lane.ALONE, {NODE: []})
         yield Job("make test-podman", [*self.make, "test-podman"], Lane.ALONE, {NODE: []}, counts_tests=True)
 
     def everything(self) -> list[Job]:
-        return [*self.linters(), *self.suites(), *self.sanitizers(), *self.goals()]
+        return [*self.linters(), *self.suites(), *self.sanitizers(), *self.real(), self.soak(), *self.goals()]
