@@ -9,7 +9,7 @@ from pathlib import Path
 from builds import SANITIZED_GATEWAYS
 from job import Counts, Job
 
-WEAKENING = "LAST_RELEASE BUSY_CALLS PART"
+WEAKENING = "LAST_RELEASE BUSY_CALLS MINUTES PEOPLE RESERVATIONS PART"
 # These change what is built or how hard it is tested, so a run that sets one has a record of its own.
 VARIABLES = f"CC CXX CFLAGS CXXFLAGS LDFLAGS UNITY SEED UNIT_RUNNER E2E_NEEDS_NAMESPACES {WEAKENING}"
 
