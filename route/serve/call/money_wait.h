@@ -13,7 +13,7 @@
 /*
  * The pause before a call asks for money again. Two calls that ask at once may each get a part of what the other needs,
  * and then both give it back. With equal pauses they would meet again without end, so a pause is drawn, from half of
- * `most_ns`.
+ * `most_ns`. The queue draws its pauses for other room here too.
  */
 uint64_t money_draw_pause_ns(const struct call *call, uint64_t most_ns);
 
