@@ -129,8 +129,8 @@ static void on_looked(struct stored_content *stored)
 {
 	struct background *background = container_of(stored, struct background, watch);
 
-	background->cancelled = stored->result == -ENOENT ||
-				(stored->result == 0 && background_state_of(stored->found) != BACKGROUND_RUNNING);
+	background->cancelled |= stored->result == -ENOENT ||
+				 (stored->result == 0 && background_state_of(stored->found) != BACKGROUND_RUNNING);
 	arena_fini(&background->watch_arena);
 	if (background->phase == RUNNING)
 		wake_in(background, background->cancelled || background->call->shard->aborting ? 0 : LOOK_NS);
@@ -187,6 +187,7 @@ bool background_outlives_client(struct model_call *call)
 	if (background->phase != RUNNING || call->shard->aborting)
 		return false;
 	background->pinned = true;
+	background->cancelled |= !call->request->head_sent; /* nobody has its id */
 	http_pin(call->request->http);
 	call->request->status = 200;
 	if (call->attempts.latest)
@@ -202,6 +203,7 @@ void background_fill_receipt(struct model_call *call)
 
 	if (!background->cancelled || !(background->detached || background->pinned))
 		return;
+	call->request->status = error.status;
 	call->base.receipt.status = (uint16_t)error.status;
 	call->base.receipt.error = (struct receipt_error){.code = error.code, .message = error.message};
 }

@@ -151,6 +151,17 @@ const cut = {
     for (const { status, error } of receipts) assert.deepEqual([status, error?.code], [499, "cancelled"]);
   },
 
+  async "a background stream whose client leaves before it has the id is cancelled"(world) {
+    const account = await openAccount(world, 1),
+      request = { model: "writer", input: "Write.", background: true, stream: true };
+    const { response } = await hangUp(world, account, "/v1/responses", request);
+    const last = { id: "resp_1", status: "completed", output: [], usage: { input_tokens: 10, output_tokens: 100 } };
+    account.billUsd += usd(10, 100);
+    response.writeHead(200, EVENTS).end(named("response.completed", { response: last }));
+    const { receipts } = await judge(world, account);
+    assert.deepEqual([receipts[0].status, receipts[0].error.code], [499, "cancelled"]);
+  },
+
   async "a call that a timeout ends, or whose connection breaks, is marked incomplete and holds nothing"(world) {
     const endings = [
       ["hasty", false, () => {}],
