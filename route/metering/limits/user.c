@@ -373,18 +373,23 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 
 /* ---- for reports ---- */
 
-/* Adds what this node has booked, and what the cluster has told its share. The accounts need no meter. */
-static void add_accounts(const struct limit_book *book, struct budget_accounts *accounts, enum budget_window window,
+/*
+ * Adds what this node has booked, and what the cluster has told its share. The accounts need no meter. Returns whether
+ * the share is attached.
+ */
+static bool add_accounts(const struct limit_book *book, struct budget_accounts *accounts, enum budget_window window,
 	uint32_t first_day, struct user_standing *all)
 {
 	uint32_t period = budget_period(window, first_day);
 	const struct budget_account *account = &accounts->of[window][period & 1];
 	const struct budget_meter meter = {.accounts = accounts,
 		.shares = book->cluster ? limit_accounts_shares(&book->accounts, accounts) : NULL};
+	const struct escrow_share *share = budget_share_of(&meter, window, period);
 
 	all->spent_nusd = MAX(all->spent_nusd, budget_booked_nusd(&meter, window, first_day));
 	all->reserved_nusd = account->period == period ? account->reserved_nusd : 0;
 	all->unaccounted_nusd = MAX(all->unaccounted_nusd, budget_unaccounted_nusd(&meter, window, first_day));
+	return share && share->attached;
 }
 
 /* `meter` is that of the account `hash`, or NULL. */
@@ -396,11 +401,12 @@ static struct user_standing standing_of(struct limit_book *book, const struct bu
 	struct budget_accounts *accounts;
 
 	/* The receipts lack those of a lost node, and have those of a copied one twice. The leases count each once. */
-	all.spent_nusd = MAX(book->has_shared_receipts ? 0 : receipts_nusd, known.elsewhere.booked_nusd);
+	all.spent_nusd = book->has_shared_receipts ? 0 : receipts_nusd;
 	all.unaccounted_nusd = MAX(known.unaccounted_nusd, known.elsewhere.lost_nusd);
 	accounts = meter ? meter->accounts : limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, hash);
-	if (accounts)
-		add_accounts(book, accounts, window, span.first_day, &all);
+	/* `elsewhere` is not renewed once the share is attached, and may have counted a restored store twice. */
+	if (!accounts || !add_accounts(book, accounts, window, span.first_day, &all))
+		all.spent_nusd = MAX(all.spent_nusd, known.elsewhere.booked_nusd);
 	all.spent_nusd = MAX(all.spent_nusd - known.reset_nusd, 0);
 	all.unaccounted_nusd = MAX(all.unaccounted_nusd - known.released_nusd, 0);
 	return all;
