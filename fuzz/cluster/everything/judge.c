@@ -723,13 +723,21 @@ static bool is_calm(const struct ask *ask)
 	return !world_is_disturbed(world, since_ns);
 }
 
+/* Under an exact limit, a stream without a token limit reserves all of the unspent money. */
+static bool reserves_all(const struct order *order)
+{
+	return order->kind == ORDER_STREAM && !order->max_tokens && !order->history->world->estimates;
+}
+
 /* The most that it can have taken of its payer's money at any moment since then. */
 static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 {
 	int64_t worst_nusd = worst_case_nusd(order);
 
 	if (may_be_missing(order->site) && !has_spread(order)) /* its node may have gone with the lease */
-		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
+		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2
+		       : reserves_all(order)      ? BUDGET_NUSD
+						  : worst_nusd;
 	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
 		return 0;
 	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && is_exact(order))

@@ -139,6 +139,7 @@ BASE64_TOOL_SEED, SUMMARY_SEED, REPEATED_TEXT_SEED, LATE_WAIT_SEED = 6_070_105_0
 LONG_REPEAT_SEED, LOAN_AHEAD_SEED, OTHER_CHANGE_SEED, LEFT_ALONE_SEED = 70_105_053, 70_105_095, 91_234_049, 91_234_046
 ABSENT_PERSON_SEED, SPACES_SEED, LATE_VOTER_SEED, LOCKSTEP_SEED = 123_456_047, 9_123_456_110, 156_789_062, 66_070_806
 PAUSED_SESSION_SEED, UNADMITTED_HIT_SEED, RETURNED_LEAVER_SEED = 4_163_219_561, 2_029_726_685, 243_171_065
+COUNTED_TWICE_SEED, LOST_LONE_STREAM_SEED = 205, 184
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -205,6 +206,8 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
     yield run("a power cut takes the receipt of a person who stays away", "everything", ABSENT_PERSON_SEED - 1, ABSENT_PERSON_SEED)
     yield run("two large calls of one run do not keep each other out", "lone_calls", LOCKSTEP_SEED - 1, LOCKSTEP_SEED)
     yield run("a needed voter leaves and is started again", "everything_estimated", RETURNED_LEAVER_SEED - 1, RETURNED_LEAVER_SEED)
+    yield run("a person's spend counts a restored store once", "everything", COUNTED_TWICE_SEED - 1, COUNTED_TWICE_SEED)
+    yield run("a node is lost with a stream that has reserved all", "everything", LOST_LONE_STREAM_SEED - 1, LOST_LONE_STREAM_SEED)
     for workload, (name, count) in SCRIPTS.items():
         yield run(name, workload, 0, count)
         yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)
