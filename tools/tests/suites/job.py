@@ -10,7 +10,7 @@ class Lane(Enum):
     BUILD = auto()  # A make. One runs at a time, on all cores and under nice.
     COMPUTE = auto()  # It has no deadline that a busy machine would miss. One runs on each core, under nice.
     TIMED = auto()  # It has deadlines, and mostly waits. As many run as their loads allow.
-    BROWSER = auto()  # It drives Chromium or a coding agent, which takes a core. One runs at a time, and its load counts for TIMED.
+    BROWSER = auto()  # It drives Chromium, which takes a core. One runs at a time, and its load counts for TIMED.
     ALONE = auto()  # It has deadlines and keeps the processors busy, so nothing runs beside it.
 
 

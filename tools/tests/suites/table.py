@@ -14,6 +14,9 @@ E2E_FOLDER = Path("tools/tests/e2e")
 REAL_FOLDER = Path("tools/tests/real")
 # These files measure what the gateway does with its processors, or with providers' delays, so each has the machine to itself.
 ALONE = "neighbours/neighbours operations/overload routing/shares"
+# Files of make test-real. An engine takes all cores. The others drive Chromium, and most of them share Keycloak's folder.
+REAL_ENGINES = "engines queue"
+REAL_BROWSERS = "accounts agent_sign_in first_morning keycloak mcp people"
 # These use Python's SDKs or promtool. tools/tests/python refuses to run for any other file.
 NEED_PYTHON = """
     clients/batches_python clients/gemini_python clients/gemini_readme clients/long_answers_python clients/more_routes
@@ -142,14 +145,14 @@ class Table:
             yield replace(job, name=f"sanitizers: {job.name}", command=command, needs=needs, packages="fuzz")
 
     def real(self) -> Iterator[Job]:
-        """The files of make test-real. An engine takes all cores, and the slow answers only wait."""
+        """The files of make test-real."""
         needs = self.programs() | {builds.REAL: []}
-        unusual = {"engines": (Lane.ALONE, 1, 60), "queue": (Lane.ALONE, 1, 300), "slow": (Lane.TIMED, 0.1, 700)}
         for path in sorted(REAL_FOLDER.glob("*.test.mjs")):
             name = path.name.removesuffix(".test.mjs")
-            lane, load, wall_s = unusual.get(name, (Lane.BROWSER, 0.8, 120))
+            lane = Lane.ALONE if name in REAL_ENGINES.split() else Lane.BROWSER if name in REAL_BROWSERS.split() else Lane.TIMED
             command = [str(REAL_FOLDER / "run"), self.build, path.name]
-            yield Job(f"test-real: {name}", command, lane, needs, "test-real", counts_tests=True, load=load, wall_s=wall_s)
+            job = Job(f"test-real: {name}", command, lane, needs, "test-real", counts_tests=True, wall_s=120)
+            yield replace(job, load=0.1, wall_s=700) if name == "slow" else job
 
     def soak(self) -> Job:
         command = ["tools/tests/node", "bench/soak.mjs", self.build]
