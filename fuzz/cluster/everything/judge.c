@@ -723,10 +723,17 @@ static bool is_calm(const struct ask *ask)
 	return !world_is_disturbed(world, since_ns);
 }
 
-/* Under an exact limit, a stream without a token limit reserves all of the unspent money. */
-static bool reserves_all(const struct order *order)
+/*
+ * Under an exact limit, a stream without a token limit reserves all of the unspent money, unless the catalog bounds its
+ * model. If its node goes before the others have heard of its end, that money is blocked until the forfeit.
+ */
+static bool may_block_all(const struct order *order)
 {
-	return order->kind == ORDER_STREAM && !order->max_tokens && !order->history->world->estimates;
+	if (order->kind != ORDER_STREAM || order->max_tokens || order->history->world->estimates ||
+		strcmp(order->model, PLAIN_MODEL) == 0)
+		return false;
+	return !order->refused_ns && !order->site->forfeited &&
+	       (!order->arrived_ns || order->attempt_ns + SPREAD_NS > order->site->heard_ns);
 }
 
 /* The most that it can have taken of its payer's money at any moment since then. */
@@ -736,7 +743,7 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 
 	if (may_be_missing(order->site) && !has_spread(order)) /* its node may have gone with the lease */
 		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2
-		       : reserves_all(order)      ? BUDGET_NUSD
+		       : may_block_all(order)     ? BUDGET_NUSD
 						  : worst_nusd;
 	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
 		return 0;
