@@ -187,7 +187,8 @@ bool background_outlives_client(struct model_call *call)
 	if (background->phase != RUNNING || call->shard->aborting)
 		return false;
 	background->pinned = true;
-	background->cancelled |= !call->request->head_sent; /* nobody has its id */
+	/* Nobody has its id, unless a repeated request can get it. */
+	background->cancelled |= !call->request->head_sent && !call->base.idempotency;
 	http_pin(call->request->http);
 	call->request->status = 200;
 	if (call->attempts.latest)
