@@ -157,10 +157,11 @@ static double percent_of(const struct run *run, int64_t amount)
  *
  * A node borrows ahead for a call, which may then reserve what another call frees before that loan arrives. So it can
  * hold one reservation more than it ever needed, until its peak is over. Only reservations above 1 % make that show.
+ * While a load begins, a second such loan can be under way.
  */
 static void check_held(struct run *run, unsigned look, int64_t reservation)
 {
-	const bool may_be_ahead = reservation > run->audit.bound / 100;
+	const unsigned loans_ahead = reservation <= run->audit.bound / 100 ? 0 : look < WARM_LOOKS ? 2 : 1;
 	struct audit *audit = &run->audit;
 	struct machine *machines = audit->world->machines;
 	int64_t held[NODES], beyond[NODES];
@@ -171,7 +172,7 @@ static void check_held(struct run *run, unsigned look, int64_t reservation)
 
 		held[i] = audit_books(audit, &machines[(i + 1) % NODES], 0).nodes[node - audit->nodes].held -
 			  node->used[0];
-		beyond[i] = held[i] - (calls + (calls && may_be_ahead)) * reservation;
+		beyond[i] = held[i] - (calls + (calls ? loans_ahead : 0)) * reservation;
 	}
 	run->most_held = escrow_max(run->most_held, sum_of_top_two(held));
 	run->most_beyond = escrow_max(run->most_beyond, sum_of_top_two(beyond));

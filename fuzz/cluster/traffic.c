@@ -28,6 +28,7 @@ static void end_ask(struct ask *ask, unsigned status)
 		sim_peer_close(&ask->peer);
 	ask->status = status;
 	ask->ended = true;
+	ask->ended_ns = sim_now_ns(ask->machine->world->sim);
 	ask->disturbed = world_is_disturbed(ask->machine->world, ask->sent_ns);
 	ask->machine->world->open_asks--;
 	sim_note(ask->machine->world->sim, ask->machine->host, "answer", status, 0);

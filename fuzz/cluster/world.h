@@ -75,7 +75,7 @@ struct ask {
 	struct machine *machine;
 	void (*done)(struct ask *ask); /* may be NULL */
 	void *context;
-	uint64_t sent_ns;
+	uint64_t sent_ns, ended_ns;
 	bool ended;
 	bool disturbed;  /* world_is_disturbed() held when it ended */
 	unsigned status; /* 0: no complete response came */

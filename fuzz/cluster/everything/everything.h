@@ -138,7 +138,8 @@ struct order {
 	bool fails;                        /* its latest attempt does */
 	bool sent_unaware;                 /* by a rolled-back node under its old id, while it may have been cut off */
 
-	bool interrupted;  /* its node stopped while it may have been under way */
+	bool interrupted; /* its node stopped while it may have been under way */
+	bool open_at_crash;
 	bool cut_by_stop;  /* its client had left by then, and the stop was no crash, so its node booked an estimate */
 	bool cut_creation; /* its node crashed during the request for its batch, before the provider had that */
 };
@@ -278,10 +279,11 @@ int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 /* judge.c and judge_voters.c. The last seven run the world, and are for the time after the faults. */
 _Noreturn void judge_fail(const struct ask *ask, const char *property, const char *what);
 bool judge_misses_site(struct history *history);
-int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
-void judge_bill(struct order *order);                               /* its bill has grown */
-void judge_top_up(struct history *history);                         /* a new one is about to be charged */
-bool judge_may_be_unknown(const struct order *order);               /* its id */
+int64_t judge_left_nusd(struct history *history, enum payer payer);   /* if the batches that run are completed */
+void judge_bill(struct order *order);                                 /* its bill has grown */
+void judge_top_up(struct history *history);                           /* a new one is about to be charged */
+bool judge_may_be_open(const struct order *order, uint64_t since_ns); /* at any moment since then */
+bool judge_may_be_unknown(const struct order *order);                 /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
 void judge_note_answer(const struct order *order);
 void judge_refusal(const struct order *order, const struct ask *ask);

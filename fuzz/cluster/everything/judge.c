@@ -93,13 +93,31 @@ static int64_t worst_case_nusd(const struct order *order)
 	       price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
 }
 
-/* A batch that no majority has stored is refused after it has reserved, and its node's block shrinks only later. */
+/*
+ * The most that an open call reserves. For a stream without a token limit, of a model that the catalog lacks, that is
+ * all of the unspent money, or half of it by estimates.
+ */
+static int64_t most_reserved_nusd(const struct order *order)
+{
+	if (order->kind != ORDER_STREAM || order->max_tokens || strcmp(order->model, PLAIN_MODEL) == 0)
+		return worst_case_nusd(order);
+	return MAX(worst_case_nusd(order), BUDGET_NUSD / (order->history->world->estimates ? 2 : 1));
+}
+
+bool judge_may_be_open(const struct order *order, uint64_t since_ns)
+{
+	if (order->arrived_ns)
+		return order->attempt_ns + SPREAD_NS > since_ns;
+	return !order->first->ended || order->first->ended_ns + NS_PER_S > since_ns;
+}
+
+/* A request may be refused after it has reserved, and its node's block shrinks only later. */
 static bool was_refused_before_power_cut(const struct order *order)
 {
 	const struct machine *machine = order->site->machine;
 
-	return order->kind == ORDER_BATCH && order->refused_ns && !order->arrived_ns && machine &&
-	       machine->forgot_ns >= order->refused_ns && machine->forgot_ns < order->refused_ns + 2 * NS_PER_S;
+	return order->refused_ns && !order->arrived_ns && machine && machine->forgot_ns >= order->refused_ns &&
+	       machine->forgot_ns < order->refused_ns + 2 * NS_PER_S;
 }
 
 static bool may_have_crashed(const struct order *order)
@@ -112,10 +130,14 @@ static int64_t most_held_nusd(const struct order *order)
 {
 	bool is_forfeited_hold = order->kind == ORDER_BATCH && order->site->forfeited && !has_spread(order);
 
+	if (order->kind != ORDER_BATCH && was_refused_before_power_cut(order))
+		return worst_case_nusd(order);
 	/* The first is a request in flight, whose money was not yet a stored hold. */
 	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold || was_refused_before_power_cut(order))
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
-	return !is_exact(order) && order->kind != ORDER_BATCH && may_have_crashed(order) ? worst_case_nusd(order) : 0;
+	if (is_exact(order) || order->kind == ORDER_BATCH || !may_have_crashed(order))
+		return 0;
+	return order->open_at_crash ? most_reserved_nusd(order) : worst_case_nusd(order);
 }
 
 static bool is_paid_by(const struct order *order, enum payer payer)
@@ -723,33 +745,23 @@ static bool is_calm(const struct ask *ask)
 	return !world_is_disturbed(world, since_ns);
 }
 
-/*
- * Under an exact limit, a stream without a token limit reserves all of the unspent money, unless the catalog bounds its
- * model. If its node goes before the others have heard of its end, that money is blocked until the forfeit.
- */
-static bool may_block_all(const struct order *order)
-{
-	if (order->kind != ORDER_STREAM || order->max_tokens || order->history->world->estimates ||
-		strcmp(order->model, PLAIN_MODEL) == 0)
-		return false;
-	return !order->refused_ns && !order->site->forfeited &&
-	       (!order->arrived_ns || order->attempt_ns + SPREAD_NS > order->site->heard_ns);
-}
-
 /* The most that it can have taken of its payer's money at any moment since then. */
 static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 {
-	int64_t worst_nusd = worst_case_nusd(order);
+	int64_t worst_nusd =
+		order->kind == ORDER_BATCH ? BATCH_LINES * worst_case_nusd(order) / 2 : worst_case_nusd(order);
+	int64_t open_nusd = order->kind == ORDER_BATCH ? worst_nusd : most_reserved_nusd(order);
 
-	if (may_be_missing(order->site) && !has_spread(order)) /* its node may have gone with the lease */
-		return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2
-		       : may_block_all(order)     ? BUDGET_NUSD
-						  : worst_nusd;
+	if (may_be_missing(order->site) && !has_spread(order)) { /* its node may have gone with the lease */
+		bool is_blocked = !order->site->forfeited && judge_may_be_open(order, order->site->heard_ns);
+
+		return is_blocked ? open_nusd : worst_nusd;
+	}
 	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
 		return 0;
 	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && is_exact(order))
 		return order->billed_nusd;
-	return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
+	return order->open_at_crash || judge_may_be_open(order, since_ns) ? open_nusd : worst_nusd;
 }
 
 /* A lease that an owner has announced for a waiting call goes with that owner, wherever the call was. */
