@@ -146,11 +146,10 @@ void race_print_key(const struct scenario *s, struct bytes *yaml)
 {
 	const struct terms *t = &s->terms;
 
-	bytes_print(yaml,
-		"keys: [{ name: all, secret: %s, limits: { rpm: %u, tpm: %llu }, %s: %lld.%09lld } }]\n", KEY_OF_ALL,
-		t->race.calls_a_minute, (unsigned long long)t->race.tokens_a_minute,
-		is_run(s) ? "runs: { budget_usd" : "budget: { monthly_usd",
-		(long long)(t->budget_nusd / 1000000000), (long long)(t->budget_nusd % 1000000000));
+	bytes_print(yaml, "keys: [{ name: all, secret: %s, limits: { rpm: %u, tpm: %llu }, %s: %lld.%09lld } }]\n",
+		KEY_OF_ALL, t->race.calls_a_minute, (unsigned long long)t->race.tokens_a_minute,
+		is_run(s) ? "runs: { budget_usd" : "budget: { monthly_usd", (long long)(t->budget_nusd / 1000000000),
+		(long long)(t->budget_nusd % 1000000000));
 }
 
 void race_print(const struct scenario *s, FILE *file)
@@ -255,7 +254,9 @@ static uint64_t amount(const struct call *call, bool tokens)
 	return tokens ? call->used_tokens : 1;
 }
 
-/* By when the call counted; 0: perhaps never. One that waits after a failed attempt counts anew, if it gets its turn.
+/*
+ * By when the call counted; 0: perhaps never. One that waits after a failed attempt counts anew, if it gets its turn.
+ * If it does not, its client may be told of that failure.
  */
 static uint64_t counted_ns(const struct scenario *s, const struct call *call)
 {
@@ -264,7 +265,10 @@ static uint64_t counted_ns(const struct scenario *s, const struct call *call)
 	if (!call->asked_ns || !s->terms.waiting.max_wait_ms)
 		return call->asked_ns;
 	last = book_attempt(&s->book, call->id, call->attempt_count);
-	return !last->good && (!call->status || call->status == 429 || call->status == 503) ? 0 : last->asked_ns;
+	if (last->good)
+		return last->asked_ns;
+	return !call->status || call->status == 429 || (call->status >= 502 && call->status <= 504) ? 0
+												    : last->asked_ns;
 }
 
 /* What was certainly admitted in the minute that begins as the call at `first` is sent, by the same process. */
