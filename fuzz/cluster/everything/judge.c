@@ -93,6 +93,12 @@ static int64_t worst_case_nusd(const struct order *order)
 	       price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
 }
 
+/* A balance is an exact limit in either mode. */
+static bool goes_by_estimates(const struct order *order)
+{
+	return order->history->world->estimates && order->payer != PAYER_BALANCE;
+}
+
 /*
  * The most that an open call reserves. For a stream without a token limit, of a model that the catalog lacks, that is
  * all of the unspent money, or half of it by estimates.
@@ -101,7 +107,7 @@ static int64_t most_reserved_nusd(const struct order *order)
 {
 	if (order->kind != ORDER_STREAM || order->max_tokens || strcmp(order->model, PLAIN_MODEL) == 0)
 		return worst_case_nusd(order);
-	return MAX(worst_case_nusd(order), BUDGET_NUSD / (order->history->world->estimates ? 2 : 1));
+	return MAX(worst_case_nusd(order), BUDGET_NUSD / (goes_by_estimates(order) ? 2 : 1));
 }
 
 bool judge_may_be_open(const struct order *order, uint64_t since_ns)
@@ -130,8 +136,11 @@ static int64_t most_held_nusd(const struct order *order)
 {
 	bool is_forfeited_hold = order->kind == ORDER_BATCH && order->site->forfeited && !has_spread(order);
 
-	if (order->kind != ORDER_BATCH && was_refused_before_power_cut(order))
-		return worst_case_nusd(order);
+	if (order->kind != ORDER_BATCH && was_refused_before_power_cut(order)) {
+		int64_t nusd = worst_case_nusd(order), likely_nusd = price_nusd(PROMPT_BYTES_MAX, RESERVED_TOKENS);
+
+		return goes_by_estimates(order) ? MAX(MIN(nusd, likely_nusd), nusd / 2) : nusd;
+	}
 	/* The first is a request in flight, whose money was not yet a stored hold. */
 	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold || was_refused_before_power_cut(order))
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
@@ -215,7 +224,7 @@ static int64_t least_estimate_nusd(const struct order *order)
 /* A budget that goes by estimates reserves only a part of a long answer. ../estimates.c judges the rest. */
 static int64_t reserved_part_nusd(const struct order *order, int64_t answer_nusd)
 {
-	if (!order->history->world->estimates || order->payer == PAYER_BALANCE)
+	if (!goes_by_estimates(order))
 		return answer_nusd;
 	return MAX(MIN(answer_nusd - price_nusd(PROMPT_TOKENS, 0), price_nusd(0, RESERVED_TOKENS)), answer_nusd / 2);
 }
@@ -753,7 +762,8 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 	int64_t open_nusd = order->kind == ORDER_BATCH ? worst_nusd : most_reserved_nusd(order);
 
 	if (may_be_missing(order->site) && !has_spread(order)) { /* its node may have gone with the lease */
-		bool is_blocked = !order->site->forfeited && judge_may_be_open(order, order->site->heard_ns);
+		bool is_blocked = !order->site->forfeited &&
+				  (order->open_at_crash || judge_may_be_open(order, order->site->heard_ns));
 
 		return is_blocked ? open_nusd : worst_nusd;
 	}
