@@ -146,10 +146,11 @@ void race_print_key(const struct scenario *s, struct bytes *yaml)
 {
 	const struct terms *t = &s->terms;
 
-	bytes_print(yaml, "keys: [{ name: all, secret: %s, limits: { rpm: %u, tpm: %llu }, %s: %lld.%09lld } }]\n",
-		KEY_OF_ALL, t->race.calls_a_minute, (unsigned long long)t->race.tokens_a_minute,
-		is_run(s) ? "runs: { budget_usd" : "budget: { monthly_usd", (long long)(t->budget_nusd / 1000000000),
-		(long long)(t->budget_nusd % 1000000000));
+	bytes_print(yaml,
+		"keys: [{ name: all, secret: %s, limits: { rpm: %u, tpm: %llu }, %s: %lld.%09lld } }]\n", KEY_OF_ALL,
+		t->race.calls_a_minute, (unsigned long long)t->race.tokens_a_minute,
+		is_run(s) ? "runs: { budget_usd" : "budget: { monthly_usd",
+		(long long)(t->budget_nusd / 1000000000), (long long)(t->budget_nusd % 1000000000));
 }
 
 void race_print(const struct scenario *s, FILE *file)
