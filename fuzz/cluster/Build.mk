@@ -2,8 +2,10 @@
 cluster_sim := main.o world.o machine.o faults.o traffic.o small_lockout.o small_reservations.o
 cluster_sim += fleet.o replication.o forgery.o figures.o quotas.o quotas_bounds.o
 cluster_sim += audit.o budgets.o estimates.o failover.o limits.o lone_calls.o revocation.o round_trips.o runs.o shares.o voters.o
-cluster_sim += everything/history.o everything/clients.o everything/operator.o everything/upstream.o everything/judge.o
-cluster_sim += everything/accidents.o everything/configs.o everything/judge_voters.o everything/scripts.o
+cluster_sim += everything/history.o everything/clients.o everything/operator.o everything/upstream.o
+cluster_sim += everything/accidents.o everything/configs.o everything/scripts.o
+cluster_sim += everything/judge_accounts.o everything/judge_answers.o everything/judge_bill.o everything/judge_bounds.o
+cluster_sim += everything/judge_payments.o everything/judge_reading.o everything/judge_statements.o everything/judge_voters.o
 
 # What it shares with the simulation of one gateway.
 cluster_sim_shared := book.o bytes.o look.o small_runs.o parsed_catalog.o wire.o words.o kinds/batch_formats.o tongue.o

@@ -276,7 +276,7 @@ int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 
 #define JUDGE_PATIENCE_NS (100 * NS_PER_S) /* the gateway repeats a top-up, and searches for a batch, for a minute */
 
-/* judge.c and judge_voters.c. The last seven run the world, and are for the time after the faults. */
+/* judge_*.c. The last seven run the world, and are for the time after the faults. */
 _Noreturn void judge_fail(const struct ask *ask, const char *property, const char *what);
 bool judge_misses_site(struct history *history);
 int64_t judge_left_nusd(struct history *history, enum payer payer);   /* if the batches that run are completed */
