@@ -65,9 +65,16 @@ static bool is_calm(const struct ask *ask)
 	return !world_is_disturbed(world, since_ns);
 }
 
-/* The most that it can have taken of its payer's money at any moment since then. */
-static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
+/* SDKs repeat no 402 without this header, so only money that is gone may cause such a refusal. */
+static bool is_final(const struct ask *refusal)
 {
+	return refusal->status == 402 && !slice_equal(wire_header(&refusal->wire, "x-should-retry"), SLICE("true"));
+}
+
+/* The most that it can have taken of its payer's money while the refused request was under way. */
+static int64_t most_taken_nusd(const struct order *order, const struct ask *refusal)
+{
+	uint64_t since_ns = refusal->sent_ns;
 	int64_t worst_nusd = order->kind == ORDER_BATCH ? BATCH_LINES * order_worst_case_nusd(order) / 2
 							: order_worst_case_nusd(order);
 	int64_t open_nusd = order->kind == ORDER_BATCH ? worst_nusd : order_most_reserved_nusd(order);
@@ -82,7 +89,8 @@ static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
 		return 0;
 	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && order_is_exact(order))
 		return order->billed_nusd;
-	return order->open_at_crash || judge_may_be_open(order, since_ns) ? open_nusd : worst_nusd;
+	return order->open_at_crash || (judge_may_be_open(order, since_ns) && !is_final(refusal)) ? open_nusd
+												  : worst_nusd;
 }
 
 /* A lease that an owner has announced for a waiting call goes with that owner, wherever the call was. */
@@ -109,7 +117,7 @@ static bool may_lack_money(const struct order *refused, const struct ask *ask)
 		return true;
 	FOR_EACH_ORDER (order, history)
 		if (order->payer == refused->payer && (order->payer != PAYER_RUNS || order->run == refused->run))
-			left_nusd -= most_taken_nusd(order, ask->sent_ns);
+			left_nusd -= most_taken_nusd(order, ask);
 	if (ask->status == 503 && (refused->payer == PAYER_BUDGET || payer_is_person(refused->payer)))
 		left_nusd -= most_announced_nusd(history, refused->payer);
 	return left_nusd < history_most_written_off_nusd(history, refused->payer);

@@ -7,13 +7,18 @@
 enum { UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
 enum { RESERVED_TOKENS = 16384, BYTES_A_TOKEN = 4, PROMPT_TOKENS_LEAST = 2 /* for "sim-0" */ };
 
-/* In the mode `process`, a power cut takes what was written before it. */
-bool order_may_be_lost_by_power_cut(const struct order *order)
+static bool precedes_power_cut(const struct order *order)
 {
 	const struct site *site = order->site;
 
-	return strcmp(order->history->world->durability, "power") != 0 && site->machine &&
+	return site->machine &&
 	       (site->state == SITE_DESTROYED ? site->power_cut_ns : site->machine->forgot_ns) >= order->first->sent_ns;
+}
+
+/* In the mode `process`, a power cut takes what was written before it. */
+bool order_may_be_lost_by_power_cut(const struct order *order)
+{
+	return strcmp(order->history->world->durability, "power") != 0 && precedes_power_cut(order);
 }
 
 /* A stop ends a stream whose client has left, and the node gives its lease back before it is down. */
@@ -91,11 +96,16 @@ bool judge_may_be_open(const struct order *order, uint64_t since_ns)
 	return !order->first->ended || order->first->ended_ns + NS_PER_S > since_ns;
 }
 
-/* A request may be refused after it has reserved, and its node's block shrinks only later. */
+/*
+ * A request may be refused after it has reserved, and its node's block shrinks only later. One that asks an exact limit
+ * for more than is left reserves nothing.
+ */
 static bool was_refused_before_power_cut(const struct order *order)
 {
 	const struct machine *machine = order->site->machine;
 
+	if (order->overreaches && !goes_by_estimates(order))
+		return false;
 	return order->refused_ns && !order->arrived_ns && machine && machine->forgot_ns >= order->refused_ns &&
 	       machine->forgot_ns < order->refused_ns + 2 * NS_PER_S;
 }
@@ -103,6 +113,13 @@ static bool was_refused_before_power_cut(const struct order *order)
 static bool may_have_crashed(const struct order *order)
 {
 	return order->interrupted || order_may_be_lost_by_power_cut(order) || order->site->had_crashed;
+}
+
+/* A budget that goes by estimates keeps a reservation only if the machine has restarted, as from a snapshot. */
+static bool may_keep_reservation(const struct order *order)
+{
+	return order->open_at_crash &&
+	       (!goes_by_estimates(order) || precedes_power_cut(order) || order->site->rolled_back);
 }
 
 /* The most that it can leave as unaccounted money. */
@@ -121,7 +138,7 @@ int64_t order_most_held_nusd(const struct order *order)
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (order_is_exact(order) || order->kind == ORDER_BATCH || !may_have_crashed(order))
 		return 0;
-	return order->open_at_crash ? order_most_reserved_nusd(order) : order_worst_case_nusd(order);
+	return may_keep_reservation(order) ? order_most_reserved_nusd(order) : order_worst_case_nusd(order);
 }
 
 bool order_is_paid_by(const struct order *order, enum payer payer)
@@ -242,7 +259,7 @@ int64_t order_covered_nusd(const struct order *order)
 	if (order->kind != ORDER_BATCH && !order_is_exact(order) && lacks_count)
 		return least_nusd && order->done_ns && !order->fails ? reserved_part_nusd(order, least_nusd)
 								     : least_nusd;
-	if (!order->history->world->estimates || order->payer == PAYER_BALANCE || order->kind == ORDER_BATCH)
+	if (!goes_by_estimates(order) || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
 	return order->billed_nusd && order_is_exact(order) ? reserved_part_nusd(order, order->billed_nusd) : least_nusd;
 }
