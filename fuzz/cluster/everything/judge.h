@@ -26,6 +26,7 @@ bool order_has_spread(const struct order *order);
 int64_t order_most_booked_nusd(const struct order *order);
 int64_t order_worst_case_nusd(const struct order *order);
 int64_t order_most_reserved_nusd(const struct order *order);
+bool order_may_keep_reservation(const struct order *order);
 int64_t order_most_held_nusd(const struct order *order);
 bool order_is_paid_by(const struct order *order, enum payer payer);
 int64_t history_most_written_off_nusd(struct history *history, enum payer payer);

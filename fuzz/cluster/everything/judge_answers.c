@@ -80,8 +80,8 @@ static int64_t most_taken_nusd(const struct order *order, const struct ask *refu
 	int64_t open_nusd = order->kind == ORDER_BATCH ? worst_nusd : order_most_reserved_nusd(order);
 
 	if (site_may_be_missing(order->site) && !order_has_spread(order)) { /* its node may have gone with the lease */
-		bool is_blocked = !order->site->forfeited &&
-				  (order->open_at_crash || judge_may_be_open(order, order->site->heard_ns));
+		bool is_blocked = !order->site->forfeited && (order_may_keep_reservation(order) ||
+								     judge_may_be_open(order, order->site->heard_ns));
 
 		return is_blocked ? open_nusd : worst_nusd;
 	}
@@ -89,8 +89,9 @@ static int64_t most_taken_nusd(const struct order *order, const struct ask *refu
 		return 0;
 	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && order_is_exact(order))
 		return order->billed_nusd;
-	return order->open_at_crash || (judge_may_be_open(order, since_ns) && !is_final(refusal)) ? open_nusd
-												  : worst_nusd;
+	return order_may_keep_reservation(order) || (judge_may_be_open(order, since_ns) && !is_final(refusal))
+		       ? open_nusd
+		       : worst_nusd;
 }
 
 /* A lease that an owner has announced for a waiting call goes with that owner, wherever the call was. */

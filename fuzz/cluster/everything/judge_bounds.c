@@ -116,7 +116,7 @@ static bool may_have_crashed(const struct order *order)
 }
 
 /* A budget that goes by estimates keeps a reservation only if the machine has restarted, as from a snapshot. */
-static bool may_keep_reservation(const struct order *order)
+bool order_may_keep_reservation(const struct order *order)
 {
 	return order->open_at_crash &&
 	       (!goes_by_estimates(order) || precedes_power_cut(order) || order->site->rolled_back);
@@ -138,7 +138,7 @@ int64_t order_most_held_nusd(const struct order *order)
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (order_is_exact(order) || order->kind == ORDER_BATCH || !may_have_crashed(order))
 		return 0;
-	return may_keep_reservation(order) ? order_most_reserved_nusd(order) : order_worst_case_nusd(order);
+	return order_may_keep_reservation(order) ? order_most_reserved_nusd(order) : order_worst_case_nusd(order);
 }
 
 bool order_is_paid_by(const struct order *order, enum payer payer)
