@@ -148,6 +148,8 @@ export class Tab {
   async doubleClick(button, writes = { count: 0 }) {
     const label = await button.textContent();
     await button.click();
+    // What the click has opened may send a request by itself. Preact starts that in a task after the next frame.
+    await this.page.evaluate(() => new Promise((done) => globalThis.requestAnimationFrame(() => setTimeout(done))));
     await this.idle();
     const before = writes.count;
     await this.page.mouse.down({ clickCount: 2 });
