@@ -15,7 +15,6 @@ providers:
   - { name: vertex, kind: vertex, project: p, location: global, base_url: ORIGIN/v1, credentials: [{ api_key: secret }] }
   - { name: cohere, kind: cohere, base_url: ORIGIN/v2, credentials: [{ api_key: secret }] }
   - { name: aws, kind: bedrock, base_url: ORIGIN, credentials: [{ api_key: secret, region: us-east-1 }] }
-  - { name: anthropic, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ api_key: secret }] }
   - { name: ollama, kind: ollama, base_url: ORIGIN/v1 }
   - { name: vllm, kind: vllm, base_url: ORIGIN/v1 }
 models:
@@ -32,12 +31,21 @@ models:
   - { id: titan, provider: aws, upstream_model: "amazon.titan-embed-text-v2:0" }
   - { id: ollama, provider: ollama, upstream_model: "qwen3:32b" }
   - { id: vllm, provider: vllm, upstream_model: qwen3 }
-  - { id: "aws/*", provider: aws }
-  - { id: "anthropic/*", provider: anthropic }
 keys:
   - { name: app, secret: ${KEY} }
   - { name: narrow, secret: narrow-key-for-tests-0123456789, models: [painter] }
   - { name: masked, secret: masked-key-for-tests-0123456789, guardrails: { pii_detection_enabled: true, pii_action: mask } }
+`;
+
+// These have a gateway of their own: it asks for their lists of models, at a moment when other tests read the last call.
+const WILDCARDS = `providers:
+  - { name: aws, kind: bedrock, base_url: ORIGIN, credentials: [{ api_key: secret, region: us-east-1 }] }
+  - { name: anthropic, kind: anthropic, base_url: ORIGIN/v1, credentials: [{ api_key: secret }] }
+models:
+  - { id: "aws/*", provider: aws }
+  - { id: "anthropic/*", provider: anthropic }
+keys:
+  - { name: app, secret: ${KEY} }
 `;
 
 const client = (world, apiKey = KEY) => new OpenAI({ apiKey, baseURL: `${world.base}/v1`, maxRetries: 0 });
@@ -283,7 +291,9 @@ const others = {
       assert.equal(jsonSent(world).reasoning_effort, effort);
     }
   },
+};
 
+const wildcards = {
   async "a plain name goes to the wildcard whose provider can have it"(world) {
     await world.answer();
     const body = { model: "claude-opus-5-6", max_tokens: 9, messages: [{ role: "user", content: "Hello" }] };
@@ -297,4 +307,5 @@ export const suites = [
     open: (build) => openScripted(build, CONFIGURATION, { raw: true }),
     tests: { ...images, ...audio, ...others },
   },
+  { name: "wildcards of two providers", open: (build) => openScripted(build, WILDCARDS), tests: wildcards },
 ];
