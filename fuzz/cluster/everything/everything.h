@@ -140,6 +140,7 @@ struct order {
 
 	bool interrupted; /* its node stopped while it may have been under way */
 	bool open_at_crash;
+	bool precedes_crash; /* the provider had it when its node crashed */
 	bool cut_by_stop;  /* its client had left by then, and the stop was no crash, so its node booked an estimate */
 	bool cut_creation; /* its node crashed during the request for its batch, before the provider had that */
 };

@@ -157,20 +157,38 @@ static unsigned count_crashes(const struct history *history)
 	return crashes;
 }
 
-/* Beside its open calls, a crash writes off a margin of at least one request, and a power cut also recent calls. */
+static bool is_open_in_snapshot(const struct order *order)
+{
+	const struct accident *accident = &order->history->accident;
+
+	return accident->is_snapshot && order->site == accident->source &&
+	       order->first->sent_ns <= accident->taken_ns && judge_may_be_open(order, accident->taken_ns) &&
+	       (!order->done_ns || order->done_ns > accident->taken_ns);
+}
+
+/*
+ * Beside its open calls, a crash writes off a margin of at least one request, and a power cut also recent calls. Each
+ * copy of a snapshot writes off the calls that were open in it.
+ */
 int64_t history_most_written_off_nusd(struct history *history, enum payer payer)
 {
-	int64_t largest_nusd = 0, recent_nusd = 0;
+	int64_t largest_nusd = 0, recent_nusd = 0, copied_nusd = 0;
 
 	FOR_EACH_ORDER (order, history) {
 		int64_t nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
 
-		if (!order_is_paid_by(order, payer) || !order->arrived_ns || order->kind == ORDER_BATCH)
+		if (!order_is_paid_by(order, payer) || !order->arrived_ns)
 			continue;
+		if (order->kind == ORDER_BATCH) {
+			largest_nusd = MAX(largest_nusd, order->precedes_crash ? BATCH_LINES * nusd / 2 : 0);
+			continue;
+		}
+		copied_nusd += is_open_in_snapshot(order) ? order_most_reserved_nusd(order) : 0;
 		largest_nusd = MAX(largest_nusd, nusd);
 		recent_nusd += order->site->machine->forgot_ns >= order->first->sent_ns ? nusd : 0;
 	}
-	return recent_nusd + count_crashes(history) * (CRASH_NUSD + largest_nusd);
+	return recent_nusd + history->world->spare_count * copied_nusd +
+	       count_crashes(history) * (CRASH_NUSD + largest_nusd);
 }
 
 /* A node that has left in an orderly way has handed over all of its totals. */

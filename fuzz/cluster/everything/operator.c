@@ -187,6 +187,7 @@ void operator_note_ending(struct machine *machine, bool crash)
 		order->cut_by_stop |= !crash && !order->interrupted && !order->done_ns && order->first->ended;
 		order->interrupted |= !order->done_ns;
 		order->open_at_crash |= crash && !order->done_ns && judge_may_be_open(order, now_ns);
+		order->precedes_crash |= crash && order->arrived_ns;
 		order->cut_creation |=
 			crash && order->step == SERVED_BATCH && !order->latest->ended && !order->arrived_ns;
 	}

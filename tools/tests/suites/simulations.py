@@ -140,7 +140,7 @@ LONG_REPEAT_SEED, LOAN_AHEAD_SEED, OTHER_CHANGE_SEED, LEFT_ALONE_SEED = 70_105_0
 ABSENT_PERSON_SEED, SPACES_SEED, LATE_VOTER_SEED, LOCKSTEP_SEED = 123_456_047, 9_123_456_110, 156_789_062, 66_070_806
 PAUSED_SESSION_SEED, UNADMITTED_HIT_SEED, RETURNED_LEAVER_SEED = 4_163_219_561, 2_029_726_685, 243_171_065
 COUNTED_TWICE_SEED, LOST_LONE_STREAM_SEED, BATCH_BEHIND_STREAM_SEED = 205, 184, 210_032_191
-REFUSED_BLOCK_SEED, TWO_LOANS_SEED = 210_032_173, 210_032_140
+REFUSED_BLOCK_SEED, TWO_LOANS_SEED, BATCH_MARGIN_SEED, COPIED_STREAM_SEED = 210_032_173, 210_032_140, 310_901_383, 310_901_640
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -212,6 +212,8 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
     yield run("a stop ends a batch's wait behind such a stream", "everything", BATCH_BEHIND_STREAM_SEED - 1, BATCH_BEHIND_STREAM_SEED)
     yield run("a power cut follows a refused call's reservation", "everything_estimated", REFUSED_BLOCK_SEED - 1, REFUSED_BLOCK_SEED)
     yield run("a node gets two large loans as a load begins", "shares", TWO_LOANS_SEED - 1, TWO_LOANS_SEED)
+    yield run("a crash writes off a margin of one batch", "everything", BATCH_MARGIN_SEED - 1, BATCH_MARGIN_SEED)
+    yield run("two copies of a snapshot write off its open stream", "everything", COPIED_STREAM_SEED - 1, COPIED_STREAM_SEED)
     for workload, (name, count) in SCRIPTS.items():
         yield run(name, workload, 0, count)
         yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)
