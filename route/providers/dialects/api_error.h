@@ -51,6 +51,12 @@ static inline struct api_error api_error_overloaded(struct slice code, struct sl
 	return (struct api_error){.status = 503, .code = code, .message = message, .retry_after_s = 1};
 }
 
+static inline struct api_error api_error_draining(void)
+{
+	return api_error_overloaded(
+		SLICE("draining"), SLICE("This gateway is shutting down. Try again; another will respond."));
+}
+
 static inline struct api_error api_error_no_memory(void)
 {
 	return api_error_overloaded(SLICE("out_of_memory"), SLICE(API_NO_MEMORY_MESSAGE));

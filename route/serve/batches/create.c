@@ -231,6 +231,8 @@ static enum call_step after_holding(struct object_call *call)
 			api_error_of(429, SLICE("too_many_batches"),
 				SLICE("This team has its share of the batches under way: at most 1,000 batches, and fewer beside other teams. Send more requests in each batch, or wait until one has ended."),
 				SLICE_NONE));
+	if (!call->message.taken && atomic_load(&call->base.request->worker->services->draining))
+		return call_fail(&call->base, api_error_draining());
 	if (!call->message.taken)
 		return call_fail(&call->base, api_error_overloaded(SLICE("gateway_overloaded"),
 						      SLICE("The gateway cannot take on a batch now. Try again.")));

@@ -130,9 +130,7 @@ enum call_step step_received(struct call *call)
 
 	call->body.arriving_since_ns = 0;
 	if (atomic_load_explicit(&services->draining, memory_order_relaxed))
-		return call_refuse(
-			call, api_error_overloaded(SLICE("draining"),
-				      SLICE("This gateway is shutting down. Try again; another will respond.")));
+		return call_refuse(call, api_error_draining());
 	if (!store_writable(services->store))
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),

@@ -198,9 +198,7 @@ static enum call_step refuse(struct model_call *call)
 
 static enum call_step refuse_draining(struct model_call *call)
 {
-	return call_refuse(
-		&call->base, api_error_overloaded(SLICE("draining"),
-				     SLICE("This gateway is shutting down. Try again; another will respond.")));
+	return call_refuse(&call->base, api_error_draining());
 }
 
 static enum call_step wait_in_line(struct model_call *call)
