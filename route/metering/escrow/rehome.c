@@ -13,6 +13,7 @@ enum {
 	SLICE_RECORDS = 65536,
 	ZONE_AHEAD_MAX_MS = 14 * 3600 * 1000,  /* Pacific/Kiritimati */
 	ZONE_BEHIND_MAX_MS = 12 * 3600 * 1000, /* Etc/GMT+12 */
+	CLOCK_BEHIND_MAX_MS = 300 * 1000,      /* gossip cuts off a node whose clock is further off */
 };
 
 struct visit {
@@ -39,10 +40,11 @@ static int64_t risk_in(const struct escrow_account *account, const struct escrow
 	return risk + escrow_overdraft(account, limit);
 }
 
+/* For every node, also one whose clock is behind. */
 static bool has_ended(const struct escrow *escrow, const struct escrow_id *id, uint64_t workspace_id)
 {
 	const struct escrow_workspace *workspace = escrow_workspace_find(escrow, workspace_id);
-	uint64_t behind_ms = workspace && workspace->has_zone ? ZONE_BEHIND_MAX_MS : 0;
+	uint64_t behind_ms = CLOCK_BEHIND_MAX_MS + (workspace && workspace->has_zone ? ZONE_BEHIND_MAX_MS : 0);
 
 	return escrow_end_day(id) * ESCROW_DAY_MS + behind_ms <= gossip_time_ms(escrow->gossip);
 }
