@@ -33,11 +33,12 @@ void accidents_plan(struct history *history)
 }
 
 /* `tollgate restore` marks the directory. The manual says to delete the file from a copy of a volume. */
-static struct sim_disk *disk_from_image(const struct accident *accident, bool deletes_id)
+static struct sim_disk *disk_from_image(struct accident *accident, bool deletes_id)
 {
 	const uint64_t mark = REPLICA_NAMELESS;
 	struct sim_disk *disk = sim_disk_clone(accident->image);
 
+	accident->starts++;
 	sim_disk_use(disk);
 	if (!accident->is_snapshot)
 		disk_make(ID_PATH, sizeof(mark), &mark, sizeof(mark));
@@ -107,7 +108,7 @@ static void use_image(struct sim_event *event)
 bool accidents_replace_disk(struct machine *machine)
 {
 	struct history *history = history_of(machine);
-	const struct accident *accident = &history->accident;
+	struct accident *accident = &history->accident;
 
 	if (!accident->image || history->world->spare_count)
 		return false;

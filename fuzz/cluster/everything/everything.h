@@ -159,6 +159,7 @@ struct accident {
 	struct sim_disk *image; /* NULL: none was taken */
 	struct config_version config;
 	uint64_t taken_ns;
+	unsigned starts; /* the disks that were made from the image */
 };
 
 /* The operator makes one change at a time. */

@@ -161,14 +161,14 @@ static bool is_open_in_snapshot(const struct order *order)
 {
 	const struct accident *accident = &order->history->accident;
 
-	return accident->is_snapshot && order->site == accident->source &&
+	return accident->is_snapshot && !goes_by_estimates(order) && order->site == accident->source &&
 	       order->first->sent_ns <= accident->taken_ns && judge_may_be_open(order, accident->taken_ns) &&
 	       (!order->done_ns || order->done_ns > accident->taken_ns);
 }
 
 /*
  * Beside its open calls, a crash writes off a margin of at least one request, and a power cut also recent calls. Each
- * copy of a snapshot writes off the calls that were open in it.
+ * node that has started from a snapshot may write off the calls that were open in it.
  */
 int64_t history_most_written_off_nusd(struct history *history, enum payer payer)
 {
@@ -187,7 +187,7 @@ int64_t history_most_written_off_nusd(struct history *history, enum payer payer)
 		largest_nusd = MAX(largest_nusd, nusd);
 		recent_nusd += order->site->machine->forgot_ns >= order->first->sent_ns ? nusd : 0;
 	}
-	return recent_nusd + history->world->spare_count * copied_nusd +
+	return recent_nusd + history->accident.starts * copied_nusd +
 	       count_crashes(history) * (CRASH_NUSD + largest_nusd);
 }
 

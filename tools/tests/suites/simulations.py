@@ -141,6 +141,7 @@ ABSENT_PERSON_SEED, SPACES_SEED, LATE_VOTER_SEED, LOCKSTEP_SEED = 123_456_047, 9
 PAUSED_SESSION_SEED, UNADMITTED_HIT_SEED, RETURNED_LEAVER_SEED = 4_163_219_561, 2_029_726_685, 243_171_065
 COUNTED_TWICE_SEED, LOST_LONE_STREAM_SEED, BATCH_BEHIND_STREAM_SEED = 205, 184, 210_032_191
 REFUSED_BLOCK_SEED, TWO_LOANS_SEED, BATCH_MARGIN_SEED, COPIED_STREAM_SEED = 210_032_173, 210_032_140, 310_901_383, 310_901_640
+ROLLED_BACK_STREAM_SEED, SLOW_CLOCK_SEED, BATCH_AT_STOP_SEED = 310_902_365, 310_902_482, 310_903_135
 NEW_SEEDS, NEW_SCRIPTED_SEEDS = 100, 20
 # A history frees many small blocks at once, and malloc() is faster if it may keep them all at hand.
 FAST_MALLOC = ["env", "GLIBC_TUNABLES=glibc.malloc.tcache_count=2000"]
@@ -214,6 +215,9 @@ def of_clusters(build: str, start: int) -> Iterator[Job]:
     yield run("a node gets two large loans as a load begins", "shares", TWO_LOANS_SEED - 1, TWO_LOANS_SEED)
     yield run("a crash writes off a margin of one batch", "everything", BATCH_MARGIN_SEED - 1, BATCH_MARGIN_SEED)
     yield run("two copies of a snapshot write off its open stream", "everything", COPIED_STREAM_SEED - 1, COPIED_STREAM_SEED)
+    yield run("a rolled-back node writes off such a stream", "everything", ROLLED_BACK_STREAM_SEED - 1, ROLLED_BACK_STREAM_SEED)
+    yield run("a forfeit frees the last month for a slow clock", "everything", SLOW_CLOCK_SEED - 1, SLOW_CLOCK_SEED)
+    yield run("a stop refuses a new batch as draining", "everything", BATCH_AT_STOP_SEED - 1, BATCH_AT_STOP_SEED)
     for workload, (name, count) in SCRIPTS.items():
         yield run(name, workload, 0, count)
         yield run(f"{name}, new seeds", workload, start, start + NEW_SCRIPTED_SEEDS)
