@@ -152,7 +152,7 @@ const backupSuite = (release, state) => ({
 });
 
 // What has gone since the latest release. Each counts only if the changelog's newest entry names it.
-const REMOVED = ["tollgate_upstream_reused_total", "/oauth/callback"];
+const REMOVED = [];
 const NEWEST_CHANGES = fs.readFileSync(recorded("../../../../CHANGELOG.md"), "utf8").split(`\n## ${LATEST}\n`)[0];
 const isRemoved = (one) => REMOVED.some((name) => one.split(" ").includes(name) && NEWEST_CHANGES.includes(name));
 
