@@ -4,7 +4,7 @@
 
 /* The release number alone, for package names, documents and requests to providers. */
 #ifndef TOLLGATE_VERSION
-#define TOLLGATE_VERSION "0.7.0"
+#define TOLLGATE_VERSION "0.8.0"
 #endif
 
 /* The version shown to operators: the release, plus "+gCOMMIT" if built from git. Needs no escaping in JSON. */

@@ -1,7 +1,7 @@
 # One gateway that serves each provider whose key is set. See docs/containers.md.
 services:
   tollgate:
-    image: localhost/tollgate:0.7.0
+    image: localhost/tollgate:0.8.0
     restart: unless-stopped
     ports: ["127.0.0.1:8080:8080"]  # Read docs/production.md before other hosts can reach it.
     environment: {

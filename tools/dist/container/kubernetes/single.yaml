@@ -109,7 +109,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: tollgate
-          image: localhost/tollgate:0.7.0
+          image: localhost/tollgate:0.8.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - secretRef: { name: "tollgate" }

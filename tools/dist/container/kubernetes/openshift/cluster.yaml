@@ -143,7 +143,7 @@ spec:
               app: tollgate
       containers:
         - name: tollgate
-          image: localhost/tollgate:0.7.0
+          image: localhost/tollgate:0.8.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - secretRef: { name: "tollgate" }
