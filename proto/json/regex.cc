@@ -65,8 +65,11 @@ static void explain(const RE2 &re2, struct text *why)
 		text_string(why, error.substr(0, error.find(':')).c_str());
 }
 
-static bool add_part(struct regex *regex, const std::string &pattern, bool negated, struct text *why)
+/* It only appends: inserting into a string calls a function that the C++ runtime of Debian 12 lacks. */
+static bool add_part(
+	struct regex *regex, const char *before, struct slice inner, const char *after, bool negated, struct text *why)
 {
+	const std::string pattern = std::string(before).append(inner.data, inner.size).append(after);
 	std::string memory(REGEX_GROWTH_MAX * pattern.size(), '\0');
 	struct text rewritten = text_over(memory.data(), memory.size());
 	uint32_t width = regex_rewrite(slice_of(pattern.data(), pattern.size()), &rewritten, why);
@@ -84,16 +87,16 @@ extern "C" {
 
 struct regex *regex_compile(struct slice pattern, struct text *why)
 try {
-	const std::string start = pattern.size && pattern.data[0] == '^' ? "^" : "";
-	struct slice rest = slice_after(pattern, start.size()), inner;
+	const bool is_anchored = pattern.size && pattern.data[0] == '^';
+	struct slice rest = slice_after(pattern, is_anchored), inner;
 	auto made = std::make_unique<struct regex>();
 	bool negated;
 
-	while (!start.empty() && made->parts.size() < LOOKAHEADS_MAX &&
+	while (is_anchored && made->parts.size() < LOOKAHEADS_MAX &&
 		(inner = regex_take_lookahead(&rest, &negated)).data)
-		if (!add_part(made.get(), "^(?:" + std::string(inner.data, inner.size) + ")", negated, why))
+		if (!add_part(made.get(), "^(?:", inner, ")", negated, why))
 			return nullptr;
-	return add_part(made.get(), start + std::string(rest.data, rest.size), false, why) ? made.release() : nullptr;
+	return add_part(made.get(), is_anchored ? "^" : "", rest, "", false, why) ? made.release() : nullptr;
 } catch (const std::bad_alloc &) {
 	text_string(why, "out of memory");
 	return nullptr;
