@@ -5,7 +5,6 @@
  */
 #include "tls/gcm.h"
 
-#include <cpuid.h>
 #include <immintrin.h>
 #include <stdint.h>
 #include <string.h>
@@ -95,17 +94,9 @@ __attribute__((target("avx"))) static void encrypt_inner(const byte *expanded, c
 	explicit_bzero(context, sizeof(context));
 }
 
-/* clang's builtin does not know VAES. */
-static bool has_vaes(void)
-{
-	unsigned eax, ebx, ecx, edx;
-
-	return __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) && (ecx & bit_VAES) && (ecx & bit_VPCLMULQDQ);
-}
-
 static enum tls_gcm_width widest(void)
 {
-	if (!has_vaes())
+	if (!__builtin_cpu_supports("vaes") || !__builtin_cpu_supports("vpclmulqdq"))
 		return TLS_GCM_ONE_BLOCK;
 	return __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512dq") &&
 			       __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512vl") &&
