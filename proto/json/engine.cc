@@ -45,6 +45,8 @@ static inline const char *read_double(const char *begin, const char *end, double
 
 extern "C" {
 
+const int json_engine_version[3] = {SIMDJSON_VERSION_MAJOR, SIMDJSON_VERSION_MINOR, SIMDJSON_VERSION_REVISION};
+
 struct json_engine *json_engine_open(size_t capacity_bytes)
 {
 	struct json_engine *e = new (std::nothrow) json_engine();

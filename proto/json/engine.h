@@ -9,6 +9,8 @@
 
 struct json_engine;
 
+extern const int json_engine_version[3]; /* major, minor and revision */
+
 struct json_engine *json_engine_open(size_t capacity_bytes); /* NULL when memory is out */
 void json_engine_close(struct json_engine *engine);
 

@@ -1,5 +1,6 @@
 /* `tollgate features`: how this program was built, and with which libraries. */
 #include "core/kconfig.h"
+#include "proto/json/engine.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/commands/library_versions.h"
 #include "tools/tollgate/commands/sbom.h"
@@ -66,7 +67,7 @@ static unsigned read_versions(struct library *libraries)
 	LIBRARY("wolfssl", "%s", wolfSSL_lib_version());
 	LIBRARY("wolfssl-revision", "%s", WOLFSSL_REVISION);
 	LIBRARY("rocksdb", "%s", library_version_rocksdb());
-	LIBRARY("simdjson", "%s", library_version_simdjson());
+	LIBRARY("simdjson", "%d.%d.%d", json_engine_version[0], json_engine_version[1], json_engine_version[2]);
 	LIBRARY("llhttp", "%d.%d.%d", LLHTTP_VERSION_MAJOR, LLHTTP_VERSION_MINOR, LLHTTP_VERSION_PATCH);
 	LIBRARY("c-ares", "%s", ares_version(NULL));
 	LIBRARY("libyaml", "%s", yaml_get_version_string());

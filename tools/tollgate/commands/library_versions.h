@@ -7,7 +7,6 @@ extern "C" {
 #endif
 
 const char *library_version_rocksdb(void);
-const char *library_version_simdjson(void);
 
 #ifdef __cplusplus
 }
