@@ -261,7 +261,7 @@ SIMD static struct glob_states run_wide(
 #endif
 
 /* Returns the last states of the globs that match. */
-static struct glob_states run(const struct glob_block *block, const struct glob_states *from, struct slice text)
+static struct glob_states run_block(const struct glob_block *block, const struct glob_states *from, struct slice text)
 {
 	return SIMD_OR(run_wide(block, from, text), run_plain(block, from, text));
 }
@@ -283,7 +283,7 @@ static __attribute__((noinline)) bool match_long(const struct glob_list *list, s
 		return true;
 	for (unsigned i = 0; i < list->block_count; i++) {
 		const struct glob_states from = states_after(&list->blocks[i], slice_of(text.data, literal_bytes));
-		const struct glob_states ends = run(&list->blocks[i], &from, slice_after(text, literal_bytes));
+		const struct glob_states ends = run_block(&list->blocks[i], &from, slice_after(text, literal_bytes));
 
 		if (has_any(&ends))
 			return true;
@@ -310,7 +310,7 @@ size_t glob_list_steps(const struct strings *globs, size_t text_bytes)
 
 bool glob_block_collect(const struct glob_block *block, struct slice text, struct glob_states *matched)
 {
-	const struct glob_states ends = run(block, &block->starts, text);
+	const struct glob_states ends = run_block(block, &block->starts, text);
 
 	FOR_EACH_ROW(row)
 	matched->rows[row] |= ends.rows[row];
@@ -319,7 +319,7 @@ bool glob_block_collect(const struct glob_block *block, struct slice text, struc
 
 bool glob_block_match_except(const struct glob_block *block, struct slice text, const struct glob_states *ignored)
 {
-	struct glob_states ends = run(block, &block->starts, text);
+	struct glob_states ends = run_block(block, &block->starts, text);
 
 	FOR_EACH_ROW(row)
 	ends.rows[row] &= ~ignored->rows[row];

@@ -351,7 +351,7 @@ static void name_revoking_object(struct draft *d, const struct key_settings *key
 			d->ask->replication.name, RECORDS_KEYS, slice_of_string(holder ? holder->id : key->id));
 }
 
-static bool revoke(struct draft *d, const struct key_settings *key, struct tenant *before)
+static bool revoke_key(struct draft *d, const struct key_settings *key, struct tenant *before)
 {
 	struct key_settings declared = *key;
 	struct tenant *after;
@@ -382,7 +382,7 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 bool draft_remove(struct draft *d, const void *item, struct tenant *before)
 {
 	if (d->ask->kind == TENANT_KEY)
-		return revoke(d, item, before);
+		return revoke_key(d, item, before);
 	if (!before)
 		return refuse_declared(d);
 	if (d->ask->kind == TENANT_TEAM && !draft_may_set_agents(d, NULL, item))

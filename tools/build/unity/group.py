@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Groups the C sources of each folder into unity files, which include them, and prints which object holds which.
 
 A source spends up to half of its compile time on headers that its neighbours read too. A unity file reads them once.
@@ -16,8 +16,8 @@ from pathlib import Path
 LINES_MAX = 3000
 FOLDERS = ["bench", "core", "fuzz", "proto", "route", "store", "tls", "tools"]
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL)
-PUBLIC_FUNCTION = re.compile(r"\n(?!static\b|typedef\b)[a-z_][\w *]*?\b(\w+)\([^;{]*\)\n\{")
-PRIVATE_FUNCTION = re.compile(r"\n(?:SIMD )?static\b[^(=;\[{]*?\b(\w+)\((?!\*)")
+PUBLIC_FUNCTION = re.compile(r"\n(?:\[\[.*\]\] )?(?!static\b|typedef\b)[a-z_][\w *]*?\b(\w+)\([^;{]*\)\n\{")
+PRIVATE_FUNCTION = re.compile(r"\n(?:__attribute__\(\(.*\)\) |\[\[.*\]\] |SIMD )?(?:static|INLINED)\b[^(=;\[{]*?\b(\w+)\((?!\*)")
 PRIVATE_DATA = re.compile(r"\n(?:(?:static|typedef)\b[^(=;\[{]*?(?:\(\*(?:const )?)?|\} )\b(\w+) ?[=;\[)]")
 
 
@@ -33,9 +33,9 @@ class Source:
         undefined = set(re.findall(r"\n#undef (\w+)", code))
         self.affects_others = "#pragma GCC diagnostic" in code or '.c"' in text or not undefined.issubset(self.macros)
         self.public = set(PUBLIC_FUNCTION.findall(code))
-        enums = " ".join(re.findall(r"\nenum (?:\w+ )?(\{[^}]*)", code))
+        enums = " ".join(re.findall(r"\nenum (?:\w+ )?(?:: \w+ )?(\{[^}]*)", code))
         self.data = {*PRIVATE_DATA.findall(code), *re.findall(r"[{,]\s*(\w+)", enums)}
-        tags = re.findall(r"\n(?:static const |typedef )?(?:struct|union|enum) (\w+) \{", code)
+        tags = re.findall(r"\n(?:static const |typedef )?(?:struct|union|enum) (\w+) (?:: \w+ )?\{", code)
         self.private = {*self.data, *PRIVATE_FUNCTION.findall(code), *(f"tag {tag}" for tag in tags)}
         self.words = set(re.findall(r"\w+", code))
 

@@ -5,7 +5,6 @@
 #include "route/settings/tables.h"
 
 #include <inttypes.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { SETTINGS_BYTES = 16 << 10 /* Longer settings are known by their beginning. */ };
@@ -90,13 +89,13 @@ struct walk {
 };
 
 /* A way to call the gateway, and where it leads. */
-struct caller {
+struct marked_caller {
 	uint64_t hash;
 	bool is_credential;
 	const struct tenant *key;
 };
 
-typedef bool caller_visit(const struct walk *walk, struct caller caller);
+typedef bool caller_visit(const struct walk *walk, struct marked_caller caller);
 
 static const struct tenant *find(const struct walk *walk, enum tenant_kind kind, const char *id)
 {
@@ -115,14 +114,14 @@ static bool is_declared(const struct tenant *tenant)
 	return tenant && tenant->declared && !(tenant->kind == TENANT_WORKSPACE && tenant->item.workspace.built_in);
 }
 
-static bool visit_workspace(const struct walk *walk, struct caller caller)
+static bool visit_workspace(const struct walk *walk, struct marked_caller caller)
 {
 	const struct tenant *workspace = find(walk, TENANT_WORKSPACE, caller.key->item.key.workspace);
 
 	return !is_declared(workspace) || visit_as(walk, mark_of_tenant(workspace), caller.hash);
 }
 
-static bool visit_team(const struct walk *walk, struct caller caller)
+static bool visit_team(const struct walk *walk, struct marked_caller caller)
 {
 	const struct tenant *team = find(walk, TENANT_TEAM, caller.key->item.key.team);
 
@@ -158,12 +157,12 @@ static bool visit_tags_of(const struct walk *walk, const struct key_settings *ke
 	return true;
 }
 
-static bool visit_tags(const struct walk *walk, struct caller caller)
+static bool visit_tags(const struct walk *walk, struct marked_caller caller)
 {
 	return visit_tags_of(walk, &caller.key->item.key, caller.hash);
 }
 
-static bool visit_key(const struct walk *walk, struct caller caller)
+static bool visit_key(const struct walk *walk, struct marked_caller caller)
 {
 	struct mark mark = mark_of_tenant(caller.key);
 
@@ -178,14 +177,14 @@ static bool walk_credentials(const struct walk *walk, caller_visit *visit, const
 	const uint64_t secret = mark_of_secret(tenant).hash;
 	const uint64_t certificate = mark_hash('c', slice_of_string(key->certificate_name));
 
-	return (!has_secret || visit(walk, (struct caller){secret, true, tenant})) &&
-	       (!key->certificate_name || visit(walk, (struct caller){certificate, true, tenant}));
+	return (!has_secret || visit(walk, (struct marked_caller){secret, true, tenant})) &&
+	       (!key->certificate_name || visit(walk, (struct marked_caller){certificate, true, tenant}));
 }
 
 static bool walk_rules(const struct walk *walk, caller_visit *visit, const struct issuer_settings *issuer)
 {
 	for (const struct claim_rule *rule = issuer->keys; rule && rule < issuer->keys + issuer->key_count; rule++) {
-		struct caller caller = {.hash = mark_hash('r', slice_of_string(issuer->user_prefix)),
+		struct marked_caller caller = {.hash = mark_hash('r', slice_of_string(issuer->user_prefix)),
 			.key = find(walk, TENANT_KEY, rule->key_id)};
 
 		caller.hash =

@@ -33,6 +33,10 @@ class Unity(unittest.TestCase):
     def test_private_names_keep_sources_apart(self):
         for text in [
             function("x", kind="static "),
+            function("x", kind="__attribute__((format(printf, 1, 2))) static "),
+            function("x", kind="[[nodiscard]] static "),
+            function("x", kind="INLINED "),
+            "\nenum x : uint8_t { A };",
             "\nstatic _Thread_local struct s *x;",
             "\nstatic const char *const x[] = {0};",
             "\nstatic void (*const x[])(void) = {0};",
