@@ -10,7 +10,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "store/disk.h"

@@ -5,7 +5,6 @@
 #include "store/export/csv.h"
 #include "store/search/bounds.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define PREFIX SLICE("user/")

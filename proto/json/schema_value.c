@@ -1,6 +1,5 @@
 #include "proto/json/schema_value.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* Integers are kept exact, because a double cannot tell large ids apart. */

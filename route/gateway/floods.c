@@ -2,7 +2,6 @@
 
 #include "route/serve/call/shared.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <sys/param.h>

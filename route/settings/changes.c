@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* Order counts in a list and not in a map. The tree's depth and weight are bounded. */

@@ -3,7 +3,6 @@
 #include "route/settings/tables.h"
 
 #include <stdio.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { PATH_BYTES = 128 };

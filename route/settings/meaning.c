@@ -4,7 +4,6 @@
 #include "route/settings/load.h"
 #include "route/settings/tables.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 static uint64_t hash_string(const char *text, uint64_t hash)

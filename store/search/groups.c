@@ -1,7 +1,6 @@
 #include "store/search/groups.h"
 
 #include <errno.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "core/clock.h"

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "core/pack.h"

@@ -7,7 +7,6 @@
 #include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/rules.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

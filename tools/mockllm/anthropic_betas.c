@@ -3,7 +3,6 @@
 
 #include "tools/mockllm/select.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <stdatomic.h>

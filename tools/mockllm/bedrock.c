@@ -13,7 +13,6 @@
 #include "core/clock.h"
 #include "proto/llm/bedrock/sigv4.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

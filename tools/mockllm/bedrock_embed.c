@@ -6,7 +6,6 @@
  */
 #include "tools/mockllm/bedrock.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { BYTES_PER_TOKEN = 4, FRAME_BYTES = 4096, TEXTS_MAX = 96, COHERE_DIMENSIONS = 64 };

@@ -4,7 +4,6 @@
  */
 #include "tools/mockllm/kinds.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

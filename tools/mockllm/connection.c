@@ -9,7 +9,6 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

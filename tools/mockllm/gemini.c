@@ -5,7 +5,6 @@
 #include "tools/mockllm/mock.h"
 #include "tools/mockllm/select.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

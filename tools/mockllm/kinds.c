@@ -9,7 +9,6 @@
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/rules.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <assert.h>

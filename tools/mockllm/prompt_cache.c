@@ -5,7 +5,6 @@
 #include "tools/mockllm/quota.h"
 #include "tools/mockllm/rules.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <pthread.h>

@@ -17,7 +17,6 @@
 #include "tools/mockllm/trouble.h"
 #include "tools/mockllm/vertex.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <stdlib.h>

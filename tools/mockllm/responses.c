@@ -6,7 +6,6 @@
 #include "tools/mockllm/mock.h"
 #include "tools/mockllm/select.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { BYTES_PER_TOKEN = 4, OUTPUT_TOKENS_MIN = 16 };

@@ -6,7 +6,6 @@
 
 #include "tools/mockllm/rules.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { BYTES_PER_TOKEN = 4, INSTANCES_MAX = 250, DIMENSIONS_DEFAULT = 64, DIMENSIONS_MAX = 3072, FRAME_BYTES = 128 };

@@ -8,7 +8,6 @@
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/turns.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 struct calls {

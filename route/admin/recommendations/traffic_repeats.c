@@ -5,7 +5,6 @@
 #include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/rows.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define PROMPT_CACHE_NS (5 * LIMIT_MINUTE_NS)

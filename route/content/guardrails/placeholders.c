@@ -2,7 +2,6 @@
 
 #include <errno.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { SIZE_BYTES = 2 };

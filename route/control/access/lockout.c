@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 struct failures {

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define STALE_USE_NS (60 * NS_PER_S) /* for so long after their time, addresses serve while new ones are asked for */

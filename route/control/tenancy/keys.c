@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 static bool equal_in_constant_time(const void *a, const void *b, size_t size)

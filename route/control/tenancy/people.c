@@ -4,7 +4,6 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { FILTER_BITS = 1 << 23 }; /* 100,000 people set about one in eighty */

@@ -7,7 +7,6 @@
 #include "route/control/tenancy/tables.h"
 
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { GROUP_NAME_BYTES = 2 * TENANT_ID_BYTES_MAX + 3 };

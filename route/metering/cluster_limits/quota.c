@@ -9,7 +9,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 struct quota_shard {

@@ -17,7 +17,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { ID_BYTES = 16, REPLY_BYTES_MAX = 32, TWINS_MAX = 4096 };

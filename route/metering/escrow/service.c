@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { TENANTS_A_TICK = 256, WORKSPACE_ID_BYTES_MAX = 128 };

@@ -16,7 +16,6 @@
 #include <stdlib.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 struct limit_book *limit_book_open(unsigned shard_count)

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { QUARTER_MAX = UINT16_MAX * BUDGET_QUARTERS_A_DAY };

@@ -8,7 +8,7 @@
 #include "route/metering/money/budget_report.h"
 
 #include <errno.h>
-#define XXH_INLINE_ALL
+#include <stdlib.h>
 #include <xxhash.h>
 
 enum { USER_BYTES = 2560, MEMORY_PARTS = 2, RESERVE_PARTS = 4 };

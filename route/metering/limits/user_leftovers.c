@@ -3,7 +3,6 @@
 #include "route/metering/limits/terms.h"
 
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define KEY_OF(name) slice_of(&(name), sizeof(name))

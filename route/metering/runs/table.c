@@ -13,7 +13,6 @@
 #include <sys/param.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define MAGIC "TGRUNS1"

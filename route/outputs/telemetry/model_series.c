@@ -6,7 +6,6 @@
 #include "route/settings/settings.h"
 
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* More than MODEL_SERIES_MAX: racing shards may each take a slot beyond it, and a search must end at an empty one. */

@@ -1,7 +1,6 @@
 /* Bags of hashed words: see agreement.h. */
 #include "route/routing/auto/agreement.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { BAG = 4096 /* places; words that share one count as the same */ };

@@ -5,7 +5,6 @@
 #include "core/trie.h"
 #include "route/settings/rule_conditions.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* A value below 0 is none: no comparison lets it through. */

@@ -5,7 +5,6 @@
 
 #include <sys/param.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define SERVED_COUNTS_NS (30 * NS_PER_S)

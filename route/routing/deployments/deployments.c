@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define LAYOUT_OF(type) sizeof(type), offsetof(type, name)

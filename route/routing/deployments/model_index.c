@@ -17,7 +17,6 @@
 #include "route/routing/deployments/long_list.h"
 
 #include <stdlib.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum {

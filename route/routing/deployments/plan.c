@@ -9,7 +9,6 @@
 #include <assert.h>
 #include <sys/param.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* One model's options that may serve. */

@@ -5,7 +5,6 @@
 
 #include <sys/param.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { CACHED_BYTES_MIN = 4096 /* providers cache from about 1,024 tokens */, HASHED_BYTES_MAX = 1024 };

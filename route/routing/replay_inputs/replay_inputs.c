@@ -5,7 +5,6 @@
 
 #include <assert.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum {

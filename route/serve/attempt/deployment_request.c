@@ -3,7 +3,6 @@
 #include "core/clock.h"
 #include "core/log.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* Two workspaces may have users of the same name, and a key may name another key's user. */

@@ -4,7 +4,6 @@
 #include "route/serve/call/shared.h"
 
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* ---- one that still works ---- */

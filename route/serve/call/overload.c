@@ -2,7 +2,6 @@
 
 #include "core/clock.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <string.h>

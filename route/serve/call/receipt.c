@@ -9,7 +9,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define RETRY_NS (100 * NS_PER_MS)

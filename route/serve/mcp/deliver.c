@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <errno.h>
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum { DETACHED_MAX = 256 }; /* for each key and shard; no connection bounds them */

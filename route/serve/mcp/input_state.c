@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define STATE_LIFE_NS (3600 * NS_PER_S)

@@ -13,7 +13,6 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 enum {

@@ -1,7 +1,7 @@
 /* See unpriced.h. The models that were warned of are a set of hashes, to which shards only ever add. */
 #include "route/serve/request/unpriced.h"
 
-#define XXH_INLINE_ALL
+
 #include <xxhash.h>
 
 enum { PROBES_MAX = 64 };

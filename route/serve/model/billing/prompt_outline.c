@@ -3,7 +3,6 @@
 #include "core/simd.h"
 #include "proto/llm/anthropic/anthropic.h"
 
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #define BILLING_LINE "\"" ANTHROPIC_BILLING_LINE

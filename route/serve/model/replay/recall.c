@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 static uint64_t flag_if(bool condition, uint64_t flag)

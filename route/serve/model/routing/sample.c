@@ -7,7 +7,6 @@
 #include "route/serve/model/replay/recall.h"
 
 #include <sys/param.h>
-#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 /* A shard earns a ration for a model every few seconds, and saves up a few hundred. A large body takes several. */
