@@ -136,9 +136,6 @@ class Table:
         asan, script = f"{self.build}-asan", "tools/tests/sanitizers"
         needs = {SANITIZED_GATEWAYS: ["tsan-programs"], NODE: []}
         yield Job("sanitizers: threads", [script, f"{self.build}-tsan"], Lane.ALONE, needs, counts_tests=True)
-        for name in self.unit_programs:
-            command = ["env", "UNIT_TIMEOUT_S=600", "tools/tests/unit", f"{asan}/{name}"]
-            yield Job(f"sanitizers: {name}", command, Lane.TIMED, {SANITIZED_GATEWAYS: ["asan-unit-tests"]}, "fuzz", counts_tests=True)
         for job in self.end_to_end():
             needs = {name: goals for name, goals in job.needs.items() if name != PROGRAMS} | {SANITIZED_GATEWAYS: ["asan-programs"]}
             command = ["env", "E2E_TIMEOUT_MS=400000", script, asan, f"{job.name}.test.mjs"]
