@@ -5,26 +5,23 @@
 B ?= build
 DEPS ?= build/deps
 V ?= 0
-# A cross-build sets both: the prefix of its tools, and the folder of its libraries. `make arm64` does.
-CROSS_COMPILE ?=
-SYSROOT ?=
 
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
+include tools/build/setup/versions.mk tools/build/setup/compilers.mk
+
 ifeq ($(origin CC),default)
-CC := $(CROSS_COMPILE)gcc
+CC := $(default_cc)
 endif
+clang := $(findstring clang,$(CC))
 ifeq ($(origin CXX),default)
-CXX := $(if $(findstring clang,$(CC)),clang++,$(CROSS_COMPILE)g++)
+CXX := $(if $(clang),$(subst clang,clang++,$(CC)),$(default_cxx))
 endif
 ifeq ($(origin AR),default)
-AR := $(if $(findstring clang,$(CC)),ar,$(CROSS_COMPILE)gcc-ar)
+AR := $(if $(clang),$(CROSS_COMPILE)ar,gcc-ar)
 endif
-
-# For what has to work on a plain Debian, whichever compiler comes first in PATH.
-debian_compiler := CC=/usr/bin/gcc CXX=/usr/bin/g++ AR=/usr/bin/gcc-ar
 
 ifeq ($(V),1)
 Q :=
@@ -34,14 +31,12 @@ Q := @
 say = @printf '  %-8s%s\n' $1 $(progress)$(patsubst $B/%,%,$2);
 endif
 
-include tools/build/setup/versions.mk tools/build/setup/hardening.mk
-
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help help-all setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test test-long test-all test-failed check threads sanitized faults sim sim-check sim-compilers run bench bench-quick bench-breadth bench-dashboard bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions bench-passes docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder soak \
 	arm64 test-arm64 release deb tarball tarball-arm64 image chart npm npm-files test-image test-podman test-packages test-balancer test-engines test-epoll test-sanitizers \
-	gate setup-node-sdks tsan-programs asan-programs asan-unit-tests
+	gate setup-node-sdks tsan-programs asan-programs
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -78,7 +73,6 @@ savedefconfig: $B/packages
 
 # ---- set-up -----------------------------------------------------------------------------------------------------------
 
-x86_64 := $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null))
 ipsec_mb := $(if $(x86_64),$(DEPS)/intel-ipsec-mb-$(INTEL_IPSEC_MB_VERSION))
 ipsec_mb_library := $(if $(CONFIG_IPSEC_MB),$(ipsec_mb:%=%/lib/libgcm.a))
 liburing := $(DEPS)/liburing-$(LIBURING_VERSION)
@@ -92,14 +86,14 @@ ggml := $(DEPS)/ggml-$(GGML_VERSION)
 ggml_object := $(if $(CONFIG_SENTENCE_ENCODER),$(wildcard $(ggml)/ggml.o))
 
 # What a plain build needs is only looked at, never installed.
-$B/packages: tools/build/setup/packages tools/build/setup/versions.mk $(wildcard /var/lib/dpkg/status)
+$B/packages: $(addprefix tools/build/setup/,packages toolchain versions.mk) $(wildcard /var/lib/dpkg/status $B/flags)
 	$(Q)tools/build/setup/packages check build
 	$(Q)mkdir -p $B && touch $@
 
 check-packages:
 	$(Q)tools/build/setup/packages check build
 
-$(fetched) &: $(addprefix tools/build/setup/,dependencies versions.mk hardening.mk wolfssl.mk ipsec_mb.mk) \
+$(fetched) &: $(addprefix tools/build/setup/,dependencies versions.mk compilers.mk wolfssl.mk ipsec_mb.mk) \
 		$(wildcard tools/build/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
@@ -119,7 +113,7 @@ $B/embedder.table: tools/build/embedder/fetch
 	$(Q)tools/build/embedder/fetch $B
 	$(Q)touch $@
 
-$(ggml)/ggml.o: tools/build/setup/ggml.mk tools/build/setup/hardening.mk
+$(ggml)/ggml.o: tools/build/setup/ggml.mk tools/build/setup/compilers.mk
 	+$(Q)$(build_ggml) && touch $@ || echo 'ggml could not be renewed' >&2
 
 # A plain make tries once, and `make setup` tries again. The mark is included, so that make starts anew and sees ggml.o.
@@ -140,7 +134,7 @@ warnings := -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wvla
 # A warning stops the build only with the compilers that are tested, and never for what a library's update has deprecated.
 warnings += $(if $(filter bookworm trixie,$(shell tools/build/setup/system 2>/dev/null)),-Werror -Wno-error=deprecated-declarations)
 # gcc counts a cut snprintf as a fault, wherever inlining shows it the size; here cutting is what snprintf is for.
-warnings += $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
+warnings += $(if $(clang),,-Wno-format-truncation)
 warnings_c := $(warnings) -Wmissing-prototypes -Wstrict-prototypes
 defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
 # Only Debian 12 has llhttp's sources. Later systems have a library, without the SIMD scans.
@@ -149,9 +143,10 @@ defines += $(if $(llhttp_sources),,-Dllhttp_simd_execute=llhttp__internal_execut
 fetched_includes := -isystem $(liburing)/include -isystem $(wolfssl)/include
 includes := -I. $(fetched_includes) -isystem /usr/share/include/llhttp
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
-common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer $(STACK_PROTECTOR)
+common := $(target) -g1 -pthread -fPIE -fno-plt -fno-strict-aliasing -fno-omit-frame-pointer $(hardening) $(call gcc_only,$(CC))
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
-common += $(SYSROOT:%=--sysroot=%)
+# Debian's libraries come before any of the same name that lie beside the compiler.
+links += -L$(SYSROOT)/usr/lib/$(machine)
 # char is signed on x86-64, where most tests run, so it is made signed everywhere.
 common += $(if $(x86_64),,-fsigned-char)
 
@@ -159,13 +154,17 @@ ifeq ($(CONFIG_SANITIZE),y)
 common += -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 links += -fsanitize=address,undefined
 # clang keeps the runtime of these checks for programs that are linked as C++.
-common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
-cc_only := $(if $(findstring clang,$(CC)),-fno-sanitize=function)
+common += $(if $(clang),-fno-sanitize=vptr)
+cc_only := $(if $(clang),-fno-sanitize=function)
 else ifeq ($(CONFIG_SANITIZE_THREADS),y)
 common += -O1 -fsanitize=thread
 links += -Wl,--version-script=tools/tests/tsan.version
 else
-common += -O3 $(FORTIFY)
+common += -O3 $(fortify)
+endif
+# The loader may know only the sanitizers of Debian's own GCC.
+ifneq ($(if $(clang),,$(CONFIG_SANITIZE)$(CONFIG_SANITIZE_THREADS)),)
+links += -Wl,-rpath,$(dir $(realpath $(shell $(CC) -print-file-name=libasan.so)))
 endif
 # FUZZER=y: instrumented for libFuzzer, which clang brings along, or for AFL++ with its compiler (fuzz/Build.mk).
 FUZZER ?=
@@ -180,19 +179,18 @@ common += -flto=auto
 links += -flto=auto -O3
 endif
 
-# C23 and C++23, under the names that Debian 12's compilers know too.
-c_flags := -std=c2x $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
+c_flags := -std=c23 $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
 # Debian's Abseil includes <ciso646>, which has a #warning since C++20.
-cc_flags := -std=c++2b $(warnings) -Wno-cpp $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
+cc_flags := -std=c++23 $(warnings) -Wno-cpp $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # Only a static link needs the last.
 abseil := -labsl_time -labsl_time_zone -labsl_int128
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a $(if $(llhttp_sources),,-l:libllhttp.a) -lrocksdb -lsimdjson -lre2 $(abseil) -lyaml -lcsv -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(ipsec_mb_library) $(liburing)/lib/liburing.a $(if $(llhttp_sources),,-l:libllhttp.a) -lrocksdb -lsimdjson -lre2 $(abseil) -lyaml -lcsv -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) $(cxx_runtime) -lm
 
 # Tests and tools are some hundred programs, and gold links them faster. It warns of each symbol of clang's ASan.
-clang_asan := $(and $(CONFIG_SANITIZE),$(findstring clang,$(CC)))
+clang_asan := $(and $(CONFIG_SANITIZE),$(clang))
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS)$(clang_asan),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
 
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
@@ -316,10 +314,16 @@ $(early_objs): private cc_flags := $(subst $(fetched_includes),,$(cc_flags))
 # A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
 $(filter-out $(early_objs),$(every_obj)): $(wolfssl)/revision | $(fetched)
 
-# No call passes through these, and -O1 compiles them in little more than half the time. A profile knows better by itself.
+# Optimising is most of a build's time: -O2 takes 70 % of the time of -O3, and -O1 40 %. A profile knows better by itself.
+# A call spends little time in these.
+warm := proto/gossip/% store/vault/% $(patsubst %,route/%/%,admin cluster control gateway oidc outputs provider_auth) \
+	$(patsubst %,route/metering/%/%,cluster_limits escrow totals) $(patsubst %,route/serve/%/%,accounts batches local)
+# No call passes through these.
 cold := tools/% route/admin/api/% route/admin/openapi/% route/settings/%
+cold_objs := $(filter-out $(read_by_calls),$(filter $(addprefix $B/,$(cold)),$(every_obj)))
 ifeq ($(CONFIG_LTO)$(PROFILE_COUNTS),)
-$(filter-out $(read_by_calls),$(filter $(addprefix $B/,$(cold)),$(every_obj))): private c_flags := $(c_flags:-O3=-O1)
+$(filter-out $(cold_objs),$(filter $(addprefix $B/,$(warm)),$(every_obj))): private c_flags := $(c_flags:-O3=-O2)
+$(cold_objs): private c_flags := $(c_flags:-O3=-O1)
 endif
 
 $B/%.o: %.c $B/flags | $(auto_conf)

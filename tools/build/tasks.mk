@@ -12,6 +12,7 @@ unit: $(tests)
 # Set-up comes first; the build is a make of its own, whose graph is read when everything is there. The + shares -j with it.
 remake = +$(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(jobs))
 jobs = $(shell nproc)
+with_clang := CC=clang-$(CLANG_VERSION)
 
 # Only the semantic cache needs the table, so a machine that cannot fetch it goes on.
 try_embedder = tools/build/embedder/fetch $B || echo 'going on without embedder.table, which only the semantic cache needs' >&2
@@ -112,10 +113,9 @@ plain-twins: | $(auto_conf) $(fetched)
 		$(CC) $(c_flags) -DSIMD_OFF -fno-lto -S "$$file" -o /dev/null || exit 1; done
 
 # The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
-# It also shows that the sources compile with Debian's own compiler.
 minimal: $(libraries)
 	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
-	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) $(debian_compiler) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
+	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
 
 # The program under TSan, unoptimised for the same reason. No unity file is used here, so that one build of the tests shows
 # that each source compiles by itself.
@@ -177,7 +177,7 @@ sim:
 sim-compilers:
 	$(Q)tools/build/setup/packages install fuzz
 	$(Q)$(remake) $B/cluster-sim
-	$(Q)$(remake) B=$B/clang CC=clang CXX=clang++ $B/clang/cluster-sim
+	$(Q)$(remake) B=$B/clang $(with_clang) $B/clang/cluster-sim
 	$(Q)$B/cluster-sim --seeds 1-50 >$B/clang/histories
 	$(Q)$B/clang/cluster-sim --seeds 1-50 | diff -s $B/clang/histories -
 
@@ -279,7 +279,7 @@ fuzz-programs: $(fuzz_programs)
 sanitized_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && ln -sf ../embedder.table ../encoder.model $1 && \
 	$(MAKE) B=$1 DEPS=$(DEPS) $2 $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
 fuzz_gcc := CC=gcc CXX=g++
-fuzz_clang := CC=clang CXX=clang++ FUZZER=y fuzz-programs
+fuzz_clang := $(with_clang) FUZZER=y fuzz-programs
 
 sanitized:
 	+$(Q)$(call sanitized_build,$B/fuzz-gcc,$(fuzz_gcc) $(GOALS))
@@ -318,10 +318,7 @@ tsan-programs:
 
 asan-programs:
 	$(Q)$(MAKE) B=$B-asan DEPS=$(DEPS) debug_defconfig
-	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-encoder $B-asan/embedder.table all
-
-asan-unit-tests: asan-programs
-	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ unit-tests
+	$(Q)$(remake) B=$B-asan $(with_clang) setup-encoder $B-asan/embedder.table all
 
 tidy docs:
 	$(Q)tools/build/setup/packages install tidy
@@ -345,7 +342,7 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py $(PART)
 
-.PHONY: gate tsan-programs asan-programs asan-unit-tests setup setup-libraries setup-node setup-node-sdks setup-python setup-promtool setup-embedder setup-encoder \
+.PHONY: gate tsan-programs asan-programs setup setup-libraries setup-node setup-node-sdks setup-python setup-promtool setup-embedder setup-encoder \
 	unit unit-tests list-unit-tests test test-long test-all test-failed check minimal threads sanitized plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-breadth bench-dashboard bench-lookup bench-micro bench-instructions bench-passes bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-chart manifests test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

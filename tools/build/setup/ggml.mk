@@ -1,7 +1,6 @@
-# Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-VERSION. All builds share the result, so it takes
-# Debian's compiler, and neither their CC nor their CFLAGS.
+# Compiles ggml's CPU backend into one object, ggml.o. It runs in DEPS/ggml-VERSION.
 
-include $(dir $(lastword $(MAKEFILE_LIST)))hardening.mk
+include $(dir $(lastword $(MAKEFILE_LIST)))compilers.mk
 
 # What route/content/semantic/bert.c calls. All else is dropped or made local: the linker could otherwise give the whole
 # program this object's copy of a C++ template, which needs AVX2.
@@ -10,9 +9,9 @@ exported := $(addprefix ggml_,init free reset set_no_alloc new_tensor_2d view_3d
 	graph_compute_with_ctx)
 
 # bert.c asks the processor for these instructions before its first call.
-ifneq ($(filter x86_64-%,$(shell /usr/bin/$(CROSS_COMPILE)gcc -dumpmachine)),)
+ifneq ($(x86_64),)
 architecture := x86
-machine := -mavx2 -mfma -mf16c
+processor := -mavx2 -mfma -mf16c
 else
 architecture := arm
 endif
@@ -22,7 +21,7 @@ optimised := ggml $(addprefix ggml-cpu/,ops llamafile/sgemm binary-ops ggml-cpu 
 plain := ggml-quants ggml-threading $(addprefix ggml-cpu/,quants traits unary-ops tiled/tiled tiled/tiled-kernel)
 objects := $(patsubst %,src/%.o,$(optimised) $(plain)) src/backend.o
 
-flags := -w -fPIC $(STACK_PROTECTOR) $(FORTIFY) -pthread -ffunction-sections -fdata-sections $(machine) -Iinclude -Isrc -Isrc/ggml-cpu \
+flags := -w -pthread -ffunction-sections -fdata-sections $(processor) -Iinclude -Isrc -Isrc/ggml-cpu \
 	-D_GNU_SOURCE -DNDEBUG -DGGML_USE_LLAMAFILE
 $(optimised:%=src/%.o): flags += -O3
 
@@ -30,17 +29,17 @@ $(optimised:%=src/%.o): flags += -O3
 ggml.o: $(objects)
 	$(CROSS_COMPILE)ld -r --gc-sections --force-group-allocation $(exported:%=--require-defined=%) $^ -o draft.o
 	$(CROSS_COMPILE)objcopy --strip-unneeded $(exported:%=--keep-global-symbol=%) draft.o
-	/usr/bin/$(CROSS_COMPILE)g++ -shared -Wl,--no-undefined draft.o -o trial.so
+	$(library_cc) -shared -Wl,--no-undefined draft.o $(cxx_runtime) -lm -o trial.so
 	mv draft.o $@
 
 %.o: %.c
-	/usr/bin/$(CROSS_COMPILE)gcc $(flags) -c $< -o $@
+	$(library_cc) $(flags) -c $< -o $@
 
 %.o: %.cpp
-	/usr/bin/$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
+	$(library_cxx) -std=c++17 $(flags) $(if $(CROSS_COMPILE),,-fno-gnu-unique) -c $< -o $@
 
 # It has the name of a C source.
 src/backend.o: src/ggml-cpu/ggml-cpu.cpp
-	/usr/bin/$(CROSS_COMPILE)g++ -std=c++17 $(flags) -fno-gnu-unique -c $< -o $@
+	$(library_cxx) -std=c++17 $(flags) $(if $(CROSS_COMPILE),,-fno-gnu-unique) -c $< -o $@
 
 .DELETE_ON_ERROR:

@@ -21,7 +21,7 @@ LINTERS = [
     ({"python"}, "ruff check --quiet --no-cache"),
     ({"js", "ts"}, f"{NODE_TOOLS}/eslint --config tools/tests/eslint.config.mjs"),
     ({"js", "ts", "css"}, f"{NODE_TOOLS}/prettier --check --log-level warn"),
-    ({"c", "header"}, "clang-format-14 --dry-run --Werror"),
+    ({"c", "header"}, "clang-format-22 --dry-run --Werror"),
 ]
 CPPCHECK = (
     f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"

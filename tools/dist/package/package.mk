@@ -13,10 +13,10 @@ packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate-deb $
 
 libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
-libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lbz2
+libs_static = $(filter-out -lrdkafka,$(libs:$(cxx_runtime)=-lstdc++)) -lsnappy -llz4 -lbz2
 # The Debian package contains the libraries whose names differ between Debian's releases, and shares the others.
 libs_deb = $(foreach l,$(libs),$(if $(filter -lrocksdb -lsimdjson -lre2 $(abseil),$l),$(l:-l%=-l:lib%.a),$l)) -lsnappy -llz4 -lbz2
-components = tools/dist/package/components.py --deps $(DEPS) --linkage $(1:deb=shared) --libraries='$(filter -l%,$(libs_$1))' \
+components = tools/dist/package/components.py --deps $(DEPS) --linkage $(1:deb=shared) --libraries='$(filter -l%,$(libs_$1:$(cxx_runtime)=-lstdc++))' \
 	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder) \
 	$(if $(ipsec_mb_library),--ipsec-mb) $(SYSROOT:%=--sysroot %)
 
@@ -36,31 +36,29 @@ $B/tools/dist/package/sbom_static.o: $(static_libraries)
 
 static_objs := $(filter-out %/sbom_shared.o %/transport_kafka.o,$(tollgate_objs)) $(static_only:%=$B/tools/dist/package/%)
 
-# A cross-compiler would take its own copy of glibc, which gets no security fixes.
-sysroot_libraries := $(if $(SYSROOT),-B$(SYSROOT)/usr/lib/$(CROSS_COMPILE:%-=%)/)
+# These come before Debian's own c-ares, and before the compiler's own runtime, which gets no security fixes.
+static_folders := $(addprefix -L,$(dir $(static_libraries)) $(SYSROOT)/usr/lib/gcc/$(machine)/12)
 
 # The linker warns of getaddrinfo() and its kin: see static_hosts.c. No service is looked up by name.
 $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
 	$(call say,LINK,$@)
-	$(Q)$(CC) $(common) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) \
-		$(addprefix -L,$(dir $(static_libraries))) $(sysroot_libraries) $(libs_static) -o $@
+	$(Q)$(CC) $(common) $(static_folders) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) $(libs_static) -o $@
 
 deb_objs := $(tollgate_objs:%/sbom_shared.o=%/sbom_deb.o)
 
 $B/tollgate-deb: $(static_libraries) $(libraries) $(deb_objs) $(library)
 	$(call say,LINK,$@)
-	$(Q)$(CC) $(common) $(links) $(LDFLAGS) $(deb_objs) -L$(DEPS)/simdjson/lib $(libs_deb) -o $@
+	$(Q)$(CC) $(common) -L$(DEPS)/simdjson/lib $(links) $(LDFLAGS) $(deb_objs) $(libs_deb) -o $@
 
 # ---- the programs of the packages, optimised by a profile and at link time ----------------------------------------------
 
 # The profile comes from the simulated calls of bench/instructions, so it needs no network and is the same each time. Those
-# calls need clusters and guardrails, and must run on this machine. The flags are gcc's. Any other build is packed as it is.
-programs_from := $B$(if $(CROSS_COMPILE)$(findstring clang,$(CC)),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
+# calls need clusters and guardrails. The flags are gcc's. Any other build is packed as it is.
+programs_from := $B$(if $(clang),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
 # The training build has shown the warnings. This one would add some about code that the training never ran.
 use_profile := -flto=auto -fprofile-use -fprofile-partial-training -w
 counts := $B/training/counts
-# A later compiler would need a C++ runtime that Debian 12 lacks, and that its security updates do not cover.
-make_with = +$(MAKE) B=$1 DEPS=$(DEPS) $(debian_compiler) PROFILE_COUNTS=$(counts) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
+make_with = +$(MAKE) B=$1 DEPS=$(DEPS) PROFILE_COUNTS=$(counts) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
 
 $B/training/.config: $(config)
 	$(Q)mkdir -p $(@D) && cp $< $@

@@ -163,8 +163,8 @@ way_service() {
 	apt_install systemd-sysv dbus linux-image-cloud-amd64 curl "/tmp/$deb"
 	as_root "dpkg --purge tollgate; mv /tmp/$deb /opt/tollgate.deb" # its dependencies stay
 	install "$here/service.sh" "$build/mockllm" "$root/opt"
-	# The package contains these libraries, so the simulator brings its own. It may also need a later C++ runtime.
-	ldd "$build/mockllm" | awk '/simdjson|re2|absl|stdc/ { print $3 }' | xargs install -t "$root/opt"
+	# The package contains these libraries, so the simulator brings its own.
+	ldd "$build/mockllm" | awk '/simdjson|re2|absl/ { print $3 }' | xargs install -t "$root/opt"
 	umount "$root/proc"
 	mkfs.ext4 -q -d "$root" "$work/way/disk" 8G
 	timeout 1800 qemu-system-x86_64 -cpu max -m 2G -nic none -nographic -no-reboot -kernel "$root/vmlinuz" \
@@ -173,7 +173,18 @@ way_service() {
 	grep -q '^the service passed' "$output"
 }
 
+# By the manual's own command. Each way from source needs it, and its time does not count.
+install_toolchain() {
+	local command
+	command=$(grep -m 1 '^micromamba create' "$here/../../../../docs/internals/building.md")
+	install "$(command -v micromamba)" "$root/usr/local/bin"
+	install -m 644 "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" "$root/etc/conda.pem"
+	as_user "MAMBA_ROOT_PREFIX=$home/conda $command --yes --quiet --ssl-verify /etc/conda.pem"
+	environment[0]=PATH=$home/conda/envs/tollgate/bin:${environment[0]#PATH=}
+}
+
 clone() {
+	install_toolchain
 	git init -q --bare --initial-branch=main "$root/srv/tollgate.git"
 	git -C "$here" push -q "$root/srv/tollgate.git" "${REVISION:-HEAD}:refs/heads/main"
 	chown -R 1000:1000 "$root/srv/tollgate.git"

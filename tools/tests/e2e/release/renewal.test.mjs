@@ -120,25 +120,6 @@ export const suites = [
       }
     },
 
-    async "a system that the build does not know is told what to do"({ folder }) {
-      const file = path.join(folder, "os-release");
-      for (const [text, codename] of [
-        ["VERSION_CODENAME=trixie", "trixie"],
-        ["VERSION_CODENAME=faye\nDEBIAN_CODENAME=bookworm", "bookworm"],
-        ["VERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble", "noble"],
-        ["VERSION_CODENAME=bullseye", null],
-        ['PRETTY_NAME="Fedora Linux 43"', null],
-      ]) {
-        fs.writeFileSync(file, `${text}\n`);
-        const { code, stdout, stderr } = await run(path.join(setup, "system"), [file]);
-        assert.deepEqual(
-          [code, stdout.trim(), /docker run .*make tarball/.test(stderr)],
-          codename ? [0, codename, false] : [1, "", true],
-          stderr,
-        );
-      }
-    },
-
     async "Intel's AES-GCM is compared and renewed where it is built"({ folder }) {
       const revision = path.join(folder, `intel-ipsec-mb-${versionOf("INTEL_IPSEC_MB")}/revision`);
       const isBuilt = process.arch === "x64";
