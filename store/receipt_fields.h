@@ -40,13 +40,19 @@ enum receipt_verdict {
 };
 
 /* The source of the price that a cost was computed from. */
-enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
+enum cost_source : uint8_t {
+	COST_SOURCE_NONE,
+	COST_SOURCE_CONFIGURED,
+	COST_SOURCE_CATALOG,
+	COST_SOURCE_PROVIDER,
+	COST_SOURCES
+};
 
 /* How a connection to a provider failed. */
-enum receipt_cause { CAUSE_NONE, CAUSE_REFUSED, CAUSE_RESET, CAUSE_UNREACHABLE, CAUSE_COUNT };
+enum receipt_cause : uint8_t { CAUSE_NONE, CAUSE_REFUSED, CAUSE_RESET, CAUSE_UNREACHABLE, CAUSE_COUNT };
 
 /* Why a turn missed the provider's prompt cache. */
-enum receipt_miss {
+enum receipt_miss : uint8_t {
 	MISS_NONE,
 	MISS_MODEL_CHANGED,
 	MISS_CREDENTIAL_CHANGED,
@@ -92,7 +98,7 @@ struct receipt_decision {
 struct receipt_attempt {
 	struct slice provider, model, credential, error;
 	uint16_t status;
-	uint8_t cause;  /* enum receipt_cause */
+	enum receipt_cause cause;
 	uint32_t start; /* receipt_start() */
 	uint64_t latency_ns;
 };
@@ -138,14 +144,14 @@ struct receipt {
 	struct slice service_tier;
 	bool tokens_estimated;
 	bool predates_items; /* Its first record is older than version 12, whose fields are therefore unknown. */
-	uint8_t miss;        /* enum receipt_miss */
-	uint32_t start;      /* receipt_start() */
+	enum receipt_miss miss;
+	uint32_t start; /* receipt_start() */
 	int64_t miss_nusd;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
 	int64_t list_nusd; /* of a call that its caller paid */
 	bool cost_incomplete;
-	bool paid_by_caller;        /* with a credential of their own */
-	uint8_t cost_source;        /* enum cost_source */
+	bool paid_by_caller; /* with a credential of their own */
+	enum cost_source cost_source;
 	uint32_t output_cap_tokens; /* 0: the gateway set none */
 	uint64_t free_tokens;
 	struct slice cache_status;

@@ -9,7 +9,7 @@
 #include "core/arena.h"
 #include "core/text.h"
 
-enum content_coding { CODING_IDENTITY, CODING_GZIP, CODING_ZSTD, CODING_UNKNOWN };
+enum content_coding : uint8_t { CODING_IDENTITY, CODING_GZIP, CODING_ZSTD, CODING_UNKNOWN };
 
 enum content_coding content_coding_of(struct slice header_value);
 

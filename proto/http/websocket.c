@@ -134,7 +134,7 @@ static enum websocket_result make_room(struct websocket_reader *reader, size_t b
 
 static enum websocket_result begin_frame(struct websocket_reader *reader, struct websocket_event *event)
 {
-	unsigned opcode = reader->head[0] & OPCODE;
+	enum websocket_opcode opcode = reader->head[0] & OPCODE;
 	const char *objection;
 
 	reader->frame_bytes = length_bytes(reader) ? read_big_endian(reader->head + 2, length_bytes(reader))
@@ -149,7 +149,7 @@ static enum websocket_result begin_frame(struct websocket_reader *reader, struct
 	if (reader->frame_bytes > reader->message_bytes_max - reader->message.size)
 		return bad(event, WEBSOCKET_TOO_LARGE, "A message is larger than this gateway accepts.");
 	if (opcode != WEBSOCKET_CONTINUATION)
-		reader->message_opcode = (uint8_t)opcode;
+		reader->message_opcode = opcode;
 	return reader->frame_bytes ? WEBSOCKET_MORE : make_room(reader, 0, event); /* an empty message is padded too */
 }
 
@@ -191,7 +191,7 @@ static enum websocket_result read_close(struct websocket_event *event)
 
 static enum websocket_result end_frame(struct websocket_reader *reader, struct websocket_event *event)
 {
-	unsigned opcode = reader->head[0] & OPCODE;
+	enum websocket_opcode opcode = reader->head[0] & OPCODE;
 
 	reader->in_payload = false;
 	reader->head_bytes = 0;

@@ -34,7 +34,7 @@ bool websocket_is_accepted(const struct http_head *response, struct slice key);
 
 /* ---- frames ---- */
 
-enum websocket_opcode {
+enum websocket_opcode : uint8_t {
 	WEBSOCKET_CONTINUATION,
 	WEBSOCKET_TEXT,
 	WEBSOCKET_BINARY,
@@ -80,7 +80,7 @@ struct websocket_reader { /* Set the first four members and zero the rest. */
 	size_t utf8_bytes;                      /* so much of a text message is known to be UTF-8 */
 	uint64_t frame_bytes, frame_read_bytes; /* of the payload */
 	uint8_t head[WEBSOCKET_HEAD_BYTES], head_bytes;
-	uint8_t message_opcode; /* WEBSOCKET_CONTINUATION: no message has begun */
+	enum websocket_opcode message_opcode; /* WEBSOCKET_CONTINUATION: no message has begun */
 	bool in_payload;
 	char control[WEBSOCKET_CONTROL_BYTES];
 };

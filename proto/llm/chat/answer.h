@@ -74,7 +74,7 @@ static inline void chat_write_frame_members(const struct chat_frame *frame, stru
 }
 
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */
-enum chat_event_kind {
+enum chat_event_kind : uint8_t {
 	CHAT_EVENT_START, /* once for each choice, with the answer's id */
 	CHAT_EVENT_TEXT,
 	CHAT_EVENT_REFUSAL,
@@ -118,7 +118,7 @@ struct chat_sink {
 
 /* What is known of one of several choices that come in one stream. */
 /* Of the tools that a provider runs itself. Only Messages and Responses announce each before it runs. */
-enum provider_tools { PROVIDER_TOOLS_UNTOLD, PROVIDER_TOOLS_IDLE, PROVIDER_TOOLS_BEGUN };
+enum provider_tools : uint8_t { PROVIDER_TOOLS_UNTOLD, PROVIDER_TOOLS_IDLE, PROVIDER_TOOLS_BEGUN };
 
 struct chat_reader_choice {
 	uint32_t tool_count;                          /* begun */
@@ -158,7 +158,7 @@ struct chat_reader {
 	struct source_marks *marks;                     /* of proto/llm/openai/chat_citations.c */
 	struct usage usage;                             /* present: as far as it is known */
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
-	uint8_t provider_tools;                         /* enum provider_tools */
+	enum provider_tools provider_tools;
 	bool started, in_tool, arguments_seen;
 	bool free_refusal;     /* Converse has ended with one, and has yet to say whether there was output */
 	bool interrupted;      /* chat_finish_interrupts() held for some choice */

@@ -10,7 +10,7 @@
 enum { USAGE_BYTES_PER_TOKEN = 4 }; /* of English and code, for estimates */
 
 /* Whether the provider says what the call cost. */
-enum usage_cost { USAGE_COST_UNTOLD, USAGE_COST_REPORTED, USAGE_COST_ABSURD };
+enum usage_cost : uint8_t { USAGE_COST_UNTOLD, USAGE_COST_REPORTED, USAGE_COST_ABSURD };
 
 /* Tokens of one medium other than text: parts of the usage's prompt, cached and completion tokens. */
 struct usage_medium {
@@ -30,9 +30,9 @@ struct usage {
 	uint32_t cache_write_1h_tokens,
 		cache_write_12h_tokens; /* the parts of cache_write_tokens that are kept so long */
 	uint32_t web_searches;
-	uint16_t searches;   /* of rerank */
-	struct way way;      /* in which the provider says it served */
-	uint8_t cost;        /* enum usage_cost */
+	uint16_t searches; /* of rerank */
+	struct way way;    /* in which the provider says it served */
+	enum usage_cost cost;
 	bool itemized;       /* the response or event also lists items: see usage_items.h */
 	bool search_preview; /* the web searches are those of the tool web_search_preview */
 	bool search_maps;    /* one of them is a request to Google Maps before Gemini 3 */

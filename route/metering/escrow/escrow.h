@@ -107,7 +107,7 @@ bool escrow_settled(struct escrow *escrow); /* stopping or leaving has done its 
 
 /* A request for rights in several accounts: all of them, or none. */
 
-enum escrow_verdict {
+enum escrow_verdict : uint8_t {
 	ESCROW_GRANTED,   /* each amount is promised (share.h) */
 	ESCROW_EXHAUSTED, /* the cluster has no more than `spare` */
 	ESCROW_ELSEWHERE, /* the rights, or the home, are out of reach */

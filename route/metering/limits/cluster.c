@@ -76,7 +76,7 @@ struct borrowing {
 
 static void reply(struct limit_rights *rights, const struct escrow_request *request)
 {
-	rights->verdict = (uint8_t)request->verdict;
+	rights->verdict = request->verdict;
 	rights->refused = (uint8_t)request->refused;
 	rights->spare = request->spare;
 	rights->batches_nusd = 0;

@@ -8,6 +8,8 @@
 
 #include "route/metering/limits/shard.h"
 
+enum escrow_verdict : uint8_t; /* route/metering/escrow/escrow.h */
+
 /* Embedded in a request or an extension. */
 struct limit_rights {
 	struct limit_shard *owner;
@@ -26,10 +28,10 @@ struct limit_rights {
 	bool granted;
 	bool stays_out_of_reach; /* no takeover can bring back the money that its last refusal lacked */
 	/* Between the owner shard and the cluster's thread. */
-	bool drawing;         /* free tokens come first */
-	uint8_t verdict;      /* enum escrow_verdict */
-	uint8_t refused;      /* the index of the claim that was refused */
-	uint8_t free_verdict; /* of the free tokens, if they would have paid for all */
+	bool drawing; /* free tokens come first */
+	enum escrow_verdict verdict;
+	uint8_t refused;                  /* the index of the claim that was refused */
+	enum escrow_verdict free_verdict; /* of the free tokens, if they would have paid for all */
 	int64_t spare;
 	int64_t batches_nusd;  /* what all nodes' batches hold of the account that refused */
 	int64_t stranded_nusd; /* what dead nodes hold of it unspent, if it is out of reach */

@@ -19,7 +19,7 @@
 struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name);
 
 /* A call needs limit_user_bind() until the user has a place, and under a budget also a slot for its reservations. */
-enum limit_user_stage { LIMIT_USER_METERED, LIMIT_USER_PLACED, LIMIT_USER_KEPT };
+enum limit_user_stage : uint8_t { LIMIT_USER_METERED, LIMIT_USER_PLACED, LIMIT_USER_KEPT };
 enum limit_user_stage limit_user_stage(const struct limit_entry *user);                           /* any thread */
 bool limit_user_has_bounds(const struct limit_entry *user, const struct budget_settings *budget); /* and for these */
 

@@ -23,11 +23,11 @@ enum { USER_WINDOWS = (1 << BUDGET_WINDOWS) - 1, USER_VARIES = 1 << BUDGET_WINDO
 struct limit_user {
 	_Atomic(struct limit_entry *) next; /* in its bucket */
 	const struct limit_entry *all;      /* the user without a name */
-	_Atomic uint8_t stage;              /* enum limit_user_stage */
-	_Atomic uint8_t watched;            /* bits are only added */
-	uint8_t reported;                   /* those under which the cluster was last told */
-	atomic_bool is_due;                 /* it is listed for a report */
-	bool first_signed_in;               /* an issuer named it in its first call; set before `stage` */
+	_Atomic enum limit_user_stage stage;
+	_Atomic uint8_t watched; /* bits are only added */
+	uint8_t reported;        /* those under which the cluster was last told */
+	atomic_bool is_due;      /* it is listed for a report */
+	bool first_signed_in;    /* an issuer named it in its first call; set before `stage` */
 	struct limit_entry *next_due;
 	char *first_team;             /* set before `stage` */
 	struct latest_caller *caller; /* owns that of the budget's meter */

@@ -64,7 +64,7 @@ struct deployment_end {
 	bool hung_up;         /* the connection closed without a response */
 	struct slice error;   /* as in receipts; NULL data: none, or one that says nothing against the deployment */
 	uint16_t status;
-	uint8_t cause; /* enum receipt_cause */
+	enum receipt_cause cause;
 	bool lacks_credit;
 	struct slice words; /* the provider's, if they may be kept: they have no secret, and are not about the prompt */
 };

@@ -1,7 +1,7 @@
 /* See family.h. An API without a row belongs to FAMILY_CHAT. */
 #include "route/routing/deployments/family.h"
 
-const uint8_t api_families[API_COUNT] = {
+const enum api_family api_families[API_COUNT] = {
 	[API_COMPLETIONS] = FAMILY_COMPLETIONS,
 	[API_COMPACT] = FAMILY_COMPACTION,
 	[API_COUNT_TOKENS] = FAMILY_COUNTING,

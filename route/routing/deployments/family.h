@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-enum api_family {
+enum api_family : uint8_t {
 	FAMILY_CHAT,
 	FAMILY_COMPLETIONS,
 	FAMILY_COMPACTION,
@@ -26,7 +26,7 @@ enum api_family {
 	FAMILY_COUNT
 };
 
-extern const uint8_t api_families[API_COUNT];        /* enum api_family */
+extern const enum api_family api_families[API_COUNT];
 extern const char *const family_names[FAMILY_COUNT]; /* for the log, and for other nodes */
 
 struct deployment;

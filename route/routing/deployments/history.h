@@ -3,6 +3,7 @@
 #define ROUTE_ROUTING_DEPLOYMENTS_HISTORY_H
 
 #include "core/metrics.h"
+#include "store/receipt_fields.h"
 
 #include <stdbool.h>
 
@@ -46,7 +47,7 @@ struct deployment_error {
 	uint64_t at_ns;                         /* wall; 0: there has been none */
 	char kind[DEPLOYMENT_ERROR_KIND_BYTES]; /* as an attempt's `error` in receipts */
 	uint16_t status;                        /* 0: the provider did not answer */
-	uint8_t cause;                          /* enum receipt_cause */
+	enum receipt_cause cause;
 	bool lacks_credit;
 	char words[DEPLOYMENT_ERROR_WORDS_BYTES]; /* the provider's, about a credential or a missing model; or empty */
 };

@@ -88,7 +88,7 @@ void deployment_request_describe_failure(struct deployment_end *end, const struc
 		return;
 	end->error = failure_name(failure);
 	end->status = reached ? (uint16_t)failure->status : 0;
-	end->cause = (uint8_t)failure->cause;
+	end->cause = failure->cause;
 	end->lacks_credit = failure->lacks_credit;
 	end->words = may_keep_words(failure) ? failure->words : SLICE_NONE;
 }

@@ -248,7 +248,7 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 			take_call(translation, &event);
 		translation->result->content = true;
 		attempt->output_bytes += event.text.size + event.name.size;
-		attempt->notes.last_content = (uint8_t)event.kind;
+		attempt->notes.last_content = event.kind;
 		attempt->notes.thought |= event.kind == CHAT_EVENT_THINKING;
 		break;
 	}

@@ -2,6 +2,7 @@
 #ifndef ROUTE_SERVE_ATTEMPT_USAGE_H
 #define ROUTE_SERVE_ATTEMPT_USAGE_H
 
+#include "proto/llm/chat/answer.h"
 #include "proto/llm/chat/usage_items.h"
 
 struct attempt;
@@ -12,11 +13,11 @@ struct usage_notes {
 	struct usage_items *items; /* NULL: the usage is not itemized */
 	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
-	uint64_t prompt_estimate; /* tokens; 0: not made yet */
-	uint64_t text_bytes;      /* of its request (text_limit.h); 0: not measured */
-	uint32_t signature_bytes; /* of a stream's thoughts */
-	uint8_t last_content;   /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
-	uint8_t provider_tools; /* enum provider_tools */
+	uint64_t prompt_estimate;          /* tokens; 0: not made yet */
+	uint64_t text_bytes;               /* of its request (text_limit.h); 0: not measured */
+	uint32_t signature_bytes;          /* of a stream's thoughts */
+	enum chat_event_kind last_content; /* CHAT_EVENT_START: none yet, or the stream is not taken apart */
+	enum provider_tools provider_tools;
 	bool thought;           /* a stream has told of thoughts */
 	bool reasoning_off;     /* the request that was sent forbids them */
 	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */

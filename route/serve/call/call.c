@@ -63,7 +63,7 @@ static void on_stored(struct stored_content *stored)
 
 stored_done *call_stored_waker(struct call *call)
 {
-	call->stored_step = (uint8_t)call->step;
+	call->stored_step = call->step;
 	return on_stored;
 }
 
@@ -98,7 +98,7 @@ void call_client_left(struct request *request, unsigned status)
 
 void call_end_await(struct call *call, enum call_step next)
 {
-	call->after_await = (uint8_t)next;
+	call->after_await = next;
 	call_wake(call, CALL_AWAIT);
 }
 

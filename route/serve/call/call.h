@@ -7,6 +7,7 @@
 #ifndef ROUTE_SERVE_CALL_CALL_H
 #define ROUTE_SERVE_CALL_CALL_H
 
+#include "proto/http/content_coding.h"
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/metering/limits/limits.h"
 #include "route/metering/money/price.h"
@@ -63,7 +64,7 @@ struct call_body {
 	struct list hold_link;                       /* while the body is on hold: route/gateway/floods.h */
 	call_step_function *work, *then;             /* these four belong to call_offload() */
 	enum call_step step, result;
-	uint8_t coding; /* enum content_coding; it and the rest belong to body_decompress() */
+	enum content_coding coding; /* it and the rest belong to body_decompress() */
 	size_t plain_bytes;
 	char *plain;
 	call_step_function *decompressed;
@@ -134,9 +135,9 @@ struct call {
 	enum call_step step;
 	bool waiting;
 	bool counts_as_socket;
-	uint8_t stored_step; /* enum call_step: see call_stored_waker() */
-	uint8_t after_await; /* enum call_step: see call_end_await() */
-	struct list link;    /* in shard->revocation */
+	enum call_step stored_step; /* see call_stored_waker() */
+	enum call_step after_await; /* see call_end_await() */
+	struct list link;           /* in shard->revocation */
 	struct call_body body;
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
 	struct slice own_tag;     /* the gateway's own tag, with the value "true"; empty: none */

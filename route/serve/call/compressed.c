@@ -13,7 +13,7 @@
 
 enum call_step body_accept_coding(struct call *call, struct slice header_value)
 {
-	call->body.coding = (uint8_t)content_coding_of(header_value);
+	call->body.coding = content_coding_of(header_value);
 	if (call->body.coding != CODING_UNKNOWN)
 		return CALL_NEXT;
 	call->body.coding = CODING_IDENTITY;

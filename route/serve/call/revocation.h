@@ -15,7 +15,14 @@ void revocation_keys_changed(struct call_shard *shard, const struct snapshot *cu
 
 /* These numbers pass between the processes of an upgrade. KEY_END_STALE: the key stands, but the call's secret has
  * ended. */
-enum key_end { KEY_END_NONE, KEY_END_REVOKED, KEY_END_DISABLED, KEY_END_EXPIRED, KEY_END_USER_DISABLED, KEY_END_STALE };
+enum key_end : uint8_t {
+	KEY_END_NONE,
+	KEY_END_REVOKED,
+	KEY_END_DISABLED,
+	KEY_END_EXPIRED,
+	KEY_END_USER_DISABLED,
+	KEY_END_STALE
+};
 
 /* What has become of a call's key. NULL: it was removed, or the file gives it another secret. */
 const struct key_settings *revocation_find_key(

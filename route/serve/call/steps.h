@@ -10,7 +10,7 @@
 
 struct call;
 
-enum call_step {
+enum call_step : uint8_t {
 	CALL_AUTHENTICATE,
 	CALL_RECEIVE,
 	CALL_USER,

@@ -67,7 +67,7 @@ void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 		.credential = credential_name(candidate),
 		.error = failed ? failure_name(&attempt->failure) : SLICE("outrun"),
 		.status = failed && attempt_reached_provider(attempt) ? (uint16_t)attempt->failure.status : 0,
-		.cause = failed ? (uint8_t)attempt->failure.cause : CAUSE_NONE,
+		.cause = failed ? attempt->failure.cause : CAUSE_NONE,
 		.start = receipt_start(call->request->received_ns, attempt->started_ns),
 		.latency_ns = request_now_ns(call->request) - attempt->started_ns,
 	};

@@ -117,7 +117,7 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 			(struct receipt_attempt){.provider = proxy_backend(call)->authority,
 				.error = error,
 				.status = (uint16_t)status,
-				.cause = (uint8_t)connection,
+				.cause = connection,
 				.start = receipt->start,
 				.latency_ns = request_now_ns(call->base.request) - call->attempt.started_ns};
 }

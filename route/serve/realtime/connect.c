@@ -195,7 +195,7 @@ static void fail_attempt(
 			.model = slice_of_string(session->model->id),
 			.error = arena_copy(&call->request->arena, cause),
 			.status = (uint16_t)status,
-			.cause = (uint8_t)connection,
+			.cause = connection,
 			.start = receipt_start(call->request->received_ns, session->provider.upstream.http.started_ns),
 			.latency_ns = request_now_ns(call->request) - session->provider.upstream.http.started_ns};
 	text_format(&message, "The provider did not open the session: %.*s", SLICE_ARGUMENTS(cause));

@@ -10,7 +10,7 @@
 enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN, ACCESS_SCIM };
 
 /* What an admin route does for an admin who is bound to teams or workspaces. The default keeps them out. */
-enum route_bounds {
+enum route_bounds : uint8_t {
 	BOUNDS_CLOSED,     /* 403 */
 	BOUNDS_NEEDLESS,   /* it shows no tenant's name or amount */
 	BOUNDS_TENANTS,    /* it finds tenants through route/control/tenancy/bounds.h */
@@ -26,10 +26,10 @@ struct route {
 	uint32_t permission;     /* enum key_scope of a key, enum admin_action of an admin token */
 	uint64_t body_bytes_max; /* of a page; 0: it takes none */
 	uint8_t subject, verb;   /* for a handler of several routes */
-	uint8_t bounds;          /* enum route_bounds */
-	bool streams;            /* its handler takes the body as it comes, and bounds it */
-	bool takes_form;         /* its body is a URL-encoded form, and not JSON */
-	bool is_costly;          /* it waits for its turn on a busy shard even without a key */
+	enum route_bounds bounds;
+	bool streams;    /* its handler takes the body as it comes, and bounds it */
+	bool takes_form; /* its body is a URL-encoded form, and not JSON */
+	bool is_costly;  /* it waits for its turn on a busy shard even without a key */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);
 	void (*handle)(struct request *request);                         /* the body is there */

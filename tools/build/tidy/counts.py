@@ -49,7 +49,7 @@ def tags(sources: Sources) -> Iterator[str]:
     headers = defaultdict(list)
     for name, code in sources.items():
         if name.endswith(".h") and not TWIN.search(name):
-            for tag in set(re.findall(r"^(?:struct|union|enum) (\w+) \{", code, re.MULTILINE)):
+            for tag in set(re.findall(r"^(?:struct|union|enum) (\w+) (?:: \w+ )?\{", code, re.MULTILINE)):
                 headers[tag].append(name)
     for tag, names in sorted(headers.items()):
         if len(names) > 1:

@@ -117,7 +117,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 struct key_row {
 	char id[31]; /* padded with NULs */
 	uint8_t secret_sha256[SECRET_HASH_BYTES];
-	uint8_t end; /* enum key_end */
+	enum key_end end;
 };
 
 struct key_list {
@@ -280,8 +280,7 @@ static void judge_keys(void *context)
 		else if (row->id[0] == SCIM_ROW_MARK)
 			row->end = (uint8_t)judge_by_scim(current->keys, slice_after(id, 1), row->secret_sha256);
 		else if (id.size)
-			row->end = (uint8_t)revocation_key_end(
-				revocation_find_key(current, id, row->secret_sha256), wall_ns);
+			row->end = revocation_key_end(revocation_find_key(current, id, row->secret_sha256), wall_ns);
 		else
 			row->end = (uint8_t)judge_person(current->keys, row->secret_sha256);
 	}

@@ -101,7 +101,7 @@ void prompt_miss_settle(struct model_call *call, const struct attempt *served)
 	const int64_t nusd = lost ? loss_nusd(call, served, lost) : 0;
 
 	if (nusd > 0) {
-		call->base.receipt.miss = (uint8_t)reason_of(call->body.turn, &now);
+		call->base.receipt.miss = reason_of(call->body.turn, &now);
 		call->base.receipt.miss_nusd = MIN(nusd, call->base.charge.cost.total_nusd);
 	}
 	prompt_turn_remember(&call->body.turn->name, &call->body.turn->outline, &now);

@@ -136,8 +136,9 @@ class Counts(InTree):
         self.write("core/sim/a.h", "struct same {\n};")
         self.write("store/a.h", "struct same;")
         self.assertEqual(list(counts.problems(self.root)), [])
-        self.write("tls/a.h", "enum same {\n};")
-        self.expect("core/a.h and tls/a.h define the tag same")
+        for head in ["enum same", "enum same : uint8_t"]:
+            self.write("tls/a.h", head + " {\n};")
+            self.expect("core/a.h and tls/a.h define the tag same")
 
     def test_end_to_end_tests_share_their_helpers(self) -> None:
         self.write("tools/tests/e2e/a.mjs", "const admin = () => 1;\n" * counts.HELPER_DEFINITIONS_MAX)
