@@ -1,5 +1,7 @@
 #include "store/savings.h"
 
+#include <stdckdint.h>
+
 const struct savings_part_traits savings_parts[SAVINGS_PARTS] = {
 	[SAVINGS_CACHE] = {"cache", false},
 	[SAVINGS_CACHE_COST] = {"cache_cost", true},
@@ -12,7 +14,7 @@ static int64_t subtract_nusd(int64_t a, int64_t b)
 {
 	int64_t rest;
 
-	if (__builtin_sub_overflow(a, b, &rest))
+	if (ckd_sub(&rest, a, b))
 		return a < 0 ? INT64_MIN : INT64_MAX;
 	return rest;
 }

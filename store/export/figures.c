@@ -1,5 +1,6 @@
 #include "store/export/figures.h"
 
+#include <stdckdint.h>
 #include <stddef.h>
 
 enum { USD_DIGITS = 9 };
@@ -52,8 +53,8 @@ static bool read_scaled(struct slice text, size_t scale, int64_t *value)
 		struct slice rest = i < whole.size ? slice_after(whole, i) : slice_after(fraction, i - whole.size);
 		int digit = rest.size ? rest.data[0] - '0' : 0;
 
-		if (digit < 0 || digit > 9 || __builtin_mul_overflow(*value, 10, value) ||
-			__builtin_add_overflow(*value, negative ? -digit : digit, value))
+		if (digit < 0 || digit > 9 || ckd_mul(value, *value, 10) ||
+			ckd_add(value, *value, negative ? -digit : digit))
 			return false;
 	}
 	return fraction.size <= scale;

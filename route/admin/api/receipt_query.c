@@ -4,6 +4,7 @@
 #include "core/schema_value.h"
 #include "route/admin/api/rows.h"
 
+#include <stdckdint.h>
 #include <sys/param.h>
 
 enum {
@@ -81,8 +82,7 @@ static bool read_step(struct slice value, void *member)
 {
 	uint64_t seconds;
 
-	return parameter_u64(value, &seconds) && seconds &&
-	       !__builtin_mul_overflow(seconds, NS_PER_S, (uint64_t *)member);
+	return parameter_u64(value, &seconds) && seconds && !ckd_mul((uint64_t *)member, seconds, NS_PER_S);
 }
 
 static bool read_format(struct slice value, void *member)

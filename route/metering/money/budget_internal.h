@@ -4,6 +4,7 @@
 
 #include "route/metering/money/budget.h"
 
+#include <stdckdint.h>
 #include <sys/param.h>
 
 /*
@@ -31,7 +32,7 @@ static inline void add_to(_Atomic int64_t *sum_nusd, int64_t nusd)
 {
 	int64_t after_nusd;
 
-	if (__builtin_add_overflow(atomic_fetch_add(sum_nusd, nusd), nusd, &after_nusd))
+	if (ckd_add(&after_nusd, atomic_fetch_add(sum_nusd, nusd), nusd))
 		atomic_store(sum_nusd, INT64_MAX);
 }
 

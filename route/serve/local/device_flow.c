@@ -13,6 +13,7 @@
 #include "route/settings/text.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 enum { FORM_BYTES = 4096, ANSWER_BYTES = 2048, POLL_INTERVAL_S = 2, UNKNOWN_POLLS_A_MINUTE = 60 };
@@ -206,8 +207,8 @@ static bool read_device_code(struct slice code, struct device_ask *ask)
 	memcpy(ask->note.user_code, letters.data, letters.size);
 	memcpy(ask->note.secret, secret.data, secret.size);
 	for (size_t i = 0; i < code.size; i++)
-		if (code.data[i] < '0' || code.data[i] > '9' || __builtin_mul_overflow(ask->node, 10, &ask->node) ||
-			__builtin_add_overflow(ask->node, code.data[i] - '0', &ask->node))
+		if (code.data[i] < '0' || code.data[i] > '9' || ckd_mul(&ask->node, ask->node, 10) ||
+			ckd_add(&ask->node, ask->node, code.data[i] - '0'))
 			return false;
 	return true;
 }

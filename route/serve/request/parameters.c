@@ -4,6 +4,8 @@
 #include "core/clock.h"
 #include "route/settings/text.h"
 
+#include <stdckdint.h>
+
 /* Ids hold "/", which some clients send as %2F. A bad escape stays as it is, and names nothing. */
 struct slice request_unescape(struct request *request, struct slice path)
 {
@@ -59,5 +61,5 @@ bool parameter_time(struct slice s, uint64_t *wall_ns)
 		return read_time(s, wall_ns) || read_fractional_seconds(s, wall_ns);
 	if (s.size == 8 && number >= 19700000 && number < 30000000) /* a day; as seconds it would be in 1970 */
 		return read_time(s, wall_ns);
-	return !__builtin_mul_overflow(number, NS_PER_S, wall_ns);
+	return !ckd_mul(wall_ns, number, NS_PER_S);
 }

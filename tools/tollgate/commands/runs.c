@@ -10,6 +10,7 @@
 #include "tools/tollgate/cli/table.h"
 #include "tools/tollgate/commands/spend_list.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -245,7 +246,7 @@ static bool show_run(struct runs *r, const char *run)
 	for (const struct run_call *call = r->calls; call < r->calls + r->call_count; call++) {
 		if (json_try_parse(client->parser, slice_of(call->json, call->json_bytes)) < 0)
 			return client_fail(client, "a receipt cannot be read as JSON");
-		if (__builtin_add_overflow(sum_nusd, number_at(client, 0, "cost.total_usd", USD_DIGITS), &sum_nusd))
+		if (ckd_add(&sum_nusd, sum_nusd, number_at(client, 0, "cost.total_usd", USD_DIGITS)))
 			sum_nusd = INT64_MAX;
 		if (client->json)
 			client_show(client, 0);

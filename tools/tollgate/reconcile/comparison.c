@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "route/providers/catalog/model_names.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -39,7 +40,7 @@ const char *comparison_day_text(const struct comparison *c, uint32_t index, char
 
 static bool add_exactly(struct comparison *c, int64_t *sum, int64_t value)
 {
-	if (__builtin_add_overflow(c->volume, llabs(value), &c->volume))
+	if (ckd_add(&c->volume, c->volume, llabs(value)))
 		return false;
 	*sum += value;
 	return true;

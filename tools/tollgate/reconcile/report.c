@@ -6,6 +6,8 @@
 #include "route/settings/text.h"
 #include "tools/tollgate/reconcile/report_request.h"
 
+#include <stdckdint.h>
+
 /* A page holds a day or more, so only cursors that go in a circle use up the spare pages. */
 enum { SPARE_PAGES = 100, CURSOR_BYTES = 2048 };
 
@@ -74,7 +76,7 @@ static bool read_usage(const struct reading *r, json_ref result, struct day *day
 			continue;
 		if (value == JSON_NONE || !json_integer(r->client->parser, value, &count) || count < 0)
 			return refuse(r, member->path, "a number of tokens");
-		if (__builtin_add_overflow(tokens[member->kind], count, &tokens[member->kind]))
+		if (ckd_add(&tokens[member->kind], tokens[member->kind], count))
 			return refuse_sum(r);
 	}
 	return comparison_add_tokens(

@@ -19,6 +19,7 @@
 #include "route/metering/money/price_extras.h"
 #include "route/serve/request/unpriced.h"
 
+#include <stdckdint.h>
 #include <sys/param.h>
 
 enum { LONG_WINDOW_TOKENS = 1000000 };
@@ -157,7 +158,7 @@ static int64_t most_nusd(const struct model_call *call, const struct candidate *
 
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
-	if (__builtin_add_overflow(output_tokens, unlimited, &output_tokens)) /* stored inputs may hold any number */
+	if (ckd_add(&output_tokens, output_tokens, unlimited)) /* stored inputs may hold any number */
 		output_tokens = UINT64_MAX;
 	nusd = price_tokens_nusd(call, candidate, prompt_tokens, output_tokens);
 	if (payload_is_media(&call->payload))
