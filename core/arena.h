@@ -72,13 +72,13 @@ struct arena arena_split_temporary(struct arena *arena); /* an arena of its own,
  * Moves the block that `memory` has to itself from one arena to another, which may have another pool. False: `from` has
  * no such block in its present part, or `arena` has no room for it.
  */
-bool arena_take_over(struct arena *arena, struct arena *from, const void *memory);
+[[nodiscard]] bool arena_take_over(struct arena *arena, struct arena *from, const void *memory);
 
 /* Aligned to 16; not zeroed. NULL at the bound. */
-void *arena_alloc(struct arena *arena, size_t size);
-void *arena_zalloc(struct arena *arena, size_t size);
+[[nodiscard]] void *arena_alloc(struct arena *arena, size_t size);
+[[nodiscard]] void *arena_zalloc(struct arena *arena, size_t size);
 
 /* A copy with a NUL behind it; .data is NULL at the bound. */
-struct slice arena_copy(struct arena *arena, struct slice bytes);
+[[nodiscard]] struct slice arena_copy(struct arena *arena, struct slice bytes);
 
 #endif

@@ -32,10 +32,10 @@ size_t iovec_bytes(const struct iovec *pieces, unsigned count);
 void text_add_pieces(struct text *text, const struct iovec *pieces, unsigned count);
 
 /* Makes room for `more_bytes` by doubling, which may move the text. False if out of memory; the text is unchanged. */
-bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_bytes);
+[[nodiscard]] bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_bytes);
 
-struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count);
-struct slice arena_copy_padded(struct arena *arena, struct slice bytes);
+[[nodiscard]] struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count);
+[[nodiscard]] struct slice arena_copy_padded(struct arena *arena, struct slice bytes);
 struct slice text_padded(struct text *text); /* ends a text whose capacity includes the padding */
 
 /* As printf, so not for the path of a served request. Returns `fallback` if memory is out. */

@@ -10,7 +10,7 @@
 #define ARRAY_RESERVE(items, capacity, needed)                                                                         \
 	((needed) <= (capacity) || array_grow(&(items), &(capacity), needed, sizeof(*(items))))
 
-bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t item_bytes);
+[[nodiscard]] bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t item_bytes);
 
 bool array_has_u64(const uint64_t *items, size_t count, uint64_t wanted);
 int array_compare_u64(const void *left, const void *right); /* for qsort() and bsearch() */

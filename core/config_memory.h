@@ -26,15 +26,15 @@ void config_memory_fini(struct config_memory *memory);
 size_t config_memory_bytes(const struct config_memory *memory); /* what it takes of the heap, about */
 
 /* Zeroed, aligned to 16. NULL (and `failed` is set) at the bound or when memory is out. */
-void *config_alloc(struct config_memory *memory, size_t count, size_t size);
+[[nodiscard]] void *config_alloc(struct config_memory *memory, size_t count, size_t size);
 
 /* A copy with a NUL behind it. */
-char *config_copy(struct config_memory *memory, struct slice text);
+[[nodiscard]] char *config_copy(struct config_memory *memory, struct slice text);
 
 /* An empty text, in which a NUL follows whatever is written. It starts out full if memory is out. */
 struct text config_text(struct config_memory *memory, size_t capacity);
 
 /* Has `release` called when the memory is given back. False: memory is out, and it was called at once. */
-bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object));
+[[nodiscard]] bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object));
 
 #endif

@@ -15,7 +15,7 @@ struct freelist {
 };
 
 /* Returns memory that is not zeroed, or NULL if out of memory. */
-static inline void *freelist_take(struct freelist *list, size_t size_bytes)
+[[nodiscard]] static inline void *freelist_take(struct freelist *list, size_t size_bytes)
 {
 	void *piece = list->first;
 

@@ -23,7 +23,7 @@ bool heap_mappings_are_limited(void);
  * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used. calloc()
  * would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL: no memory.
  */
-void *heap_table(size_t bytes);
+[[nodiscard]] void *heap_table(size_t bytes);
 
 /*
  * Whoever copies several MiB for the last time reads them in steps and discards each, so that they are not held twice.

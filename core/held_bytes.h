@@ -73,7 +73,7 @@ uint64_t held_bytes_share(const struct held_bytes *table, uint64_t id);
  * Lets the holding count as `bytes` in all, unless it has reserved more. False: the owner has no room. Paid holdings
  * that lack room take turns to exceed their shares, so they cannot all wait for each other.
  */
-bool holding_reserve(struct holding *holding, size_t bytes, enum held_purpose purpose);
+[[nodiscard]] bool holding_reserve(struct holding *holding, size_t bytes, enum held_purpose purpose);
 
 void holding_follow_owner(struct holding *holding); /* for when find_owner() has another answer */
 
@@ -82,7 +82,7 @@ bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held
 void holding_recount(struct holding *holding);
 
 /* False: the owner has no room. A holding that is its workspace's only one is refused only if others fill the total. */
-static inline bool holding_take(struct holding *holding, size_t bytes, enum held_purpose purpose)
+[[nodiscard]] static inline bool holding_take(struct holding *holding, size_t bytes, enum held_purpose purpose)
 {
 	if (holding->bytes + bytes > holding->covered_bytes && !holding_count_if_room(holding, bytes, purpose))
 		return false;

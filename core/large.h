@@ -38,13 +38,14 @@ void large_pool_fini(struct large_pool *pool); /* blocks that are out are their 
 void large_pool_shed(struct large_pool *pool, bool all);
 
 /* At least *bytes, aligned to 16, not zeroed; *bytes becomes what it has. NULL when memory is out. */
-void *large_take(struct large_pool *pool, size_t *bytes);
+[[nodiscard]] void *large_take(struct large_pool *pool, size_t *bytes);
 
 /* `bytes` as large_take() told them; NULL is let pass. */
 void large_give(struct large_pool *pool, void *block, size_t bytes);
 
 /* The same two for a block that counts in a holding, or in none. The first also fails if the owner has no room. */
-void *large_take_held(struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose);
+[[nodiscard]] void *large_take_held(
+	struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose);
 void large_give_held(struct large_pool *pool, void *block, size_t bytes, struct holding *holding);
 
 /*

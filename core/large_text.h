@@ -12,8 +12,10 @@
  * Both may move the text, which counts in `holding` unless that is NULL. False: out of memory or beyond the owner's
  * share, and the text is unchanged.
  */
-bool large_text_reserve(struct large_pool *pool, struct holding *holding, struct text *text, size_t more_bytes);
-bool large_text_add(struct large_pool *pool, struct holding *holding, struct text *text, struct slice bytes);
+[[nodiscard]] bool large_text_reserve(
+	struct large_pool *pool, struct holding *holding, struct text *text, size_t more_bytes);
+[[nodiscard]] bool large_text_add(
+	struct large_pool *pool, struct holding *holding, struct text *text, struct slice bytes);
 
 void large_text_free(struct large_pool *pool, struct holding *holding, struct text *text); /* leaves it zeroed */
 

@@ -17,10 +17,10 @@ struct pool {
 };
 
 /* -ENOMEM when there is no room for it. */
-int pool_open(struct pool *pool, size_t piece_bytes, uint32_t piece_count);
+[[nodiscard]] int pool_open(struct pool *pool, size_t piece_bytes, uint32_t piece_count);
 void pool_close(struct pool *pool); /* every piece has come back, or dies with it */
 
-void *pool_take(struct pool *pool); /* NULL when memory is out */
+[[nodiscard]] void *pool_take(struct pool *pool); /* NULL when memory is out */
 void pool_give(struct pool *pool, void *piece);
 
 #endif

@@ -33,13 +33,14 @@ void commit_close(struct commit *commit);
  * to there. -EIO: nothing was written; the group is kept, and the next call (with the same journals) tries it again,
  * unchanged. -EBADMSG: a journal holds what this program cannot read.
  */
-int commit_group(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync);
+[[nodiscard]] int commit_group(
+	struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync);
 /* The first half of commit_group(), which then writes it. 1: a group is pending; 0: there is nothing; -EBADMSG. */
 int commit_gather(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns);
 bool commit_took_all(const struct commit *commit); /* the last group left nothing of what the journals held then */
 /* Writes what the counters' rows lack; nothing is pending. 0, or -EIO: then they are, and commit_group() tries them
  * again. */
-int commit_write_counters(struct commit *commit, bool sync);
+[[nodiscard]] int commit_write_counters(struct commit *commit, bool sync);
 
 uint64_t commit_counted(const struct commit *commit);     /* the block up to which the counters' rows add up */
 bool commit_pending(const struct commit *commit);         /* a group waits for its second try */
@@ -63,7 +64,7 @@ size_t commit_bytes(const struct commit *commit);                   /* of the la
 int commit_journal_tail(struct kv *kv, uint64_t generation, uint64_t *tail);
 
 /* Forgets the positions of all journals but these. 0 or -EIO. */
-int commit_forget_journals(struct commit *commit, struct journal *const *journals, unsigned count);
+[[nodiscard]] int commit_forget_journals(struct commit *commit, struct journal *const *journals, unsigned count);
 
 /* A row of KV_COUNTERS. 0, -ENOENT, -EIO, -EBADMSG. */
 static inline int commit_read_counter(struct kv *kv, struct slice key, struct counter *counter)

@@ -44,7 +44,7 @@ bool journal_lost_records(const struct journal *journal);
 void journal_close(struct journal *journal);
 
 /* The shard's side: room for `bytes` (NULL: full), then how many were used. Returns the position behind the record. */
-char *journal_reserve(struct journal *journal, size_t bytes);
+[[nodiscard]] char *journal_reserve(struct journal *journal, size_t bytes);
 uint64_t journal_append(struct journal *journal, size_t bytes);
 
 /* The writer's side: the record at *position, which moves behind it; false at the head. */
@@ -57,7 +57,7 @@ void journal_release(struct journal *journal, uint64_t position); /* all before 
  */
 void journal_share(struct journal *journal, uint64_t started_wall_ns); /* the appender, before it is followed */
 void journal_release_followed(struct journal *journal);                /* the appender: up to the follower's word */
-int journal_sync(struct journal *journal);                             /* the appender: against a power cut */
+[[nodiscard]] int journal_sync(struct journal *journal);               /* the appender: against a power cut */
 void journal_follow(struct journal *journal);                          /* the follower, after journal_recover() */
 uint64_t journal_started_wall_ns(const struct journal *journal);       /* of the appender's process */
 

@@ -8,12 +8,12 @@
 #include "store/kv.h"
 
 /* Lists the files journal-NUMBER, skipping numbers from COMMIT_JOURNALS_MAX up. Returns 0 or -errno. */
-int journal_list_write(struct kv *kv, const char *data_dir, const uint16_t *numbers, unsigned count);
+[[nodiscard]] int journal_list_write(struct kv *kv, const char *data_dir, const uint16_t *numbers, unsigned count);
 
 /* Returns 0, -EBADMSG if a listed journal is missing or the list is damaged, or another -errno. `why` explains. */
 int journal_list_check(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
 bool journal_list_exists(const char *data_dir);
-int journal_list_remove(const char *data_dir); /* durably; 0 or -errno */
+[[nodiscard]] int journal_list_remove(const char *data_dir); /* durably; 0 or -errno */
 
 #endif

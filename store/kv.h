@@ -40,7 +40,8 @@ int kv_reopen(struct kv *kv);
 /* For store/succession.c; the simulation has none of these three. */
 void kv_suspend(struct kv *kv); /* closes the files until kv_reopen() */
 void kv_flush(struct kv *kv);   /* a failure shows at the next write */
-int kv_checkpoint(struct kv *kv, const char *path, char *why, size_t why_bytes); /* a database that shares its tables */
+[[nodiscard]] int kv_checkpoint(
+	struct kv *kv, const char *path, char *why, size_t why_bytes); /* a database that shares its tables */
 
 struct kv_batch *kv_batch_open(void);
 void kv_batch_close(struct kv_batch *batch);
@@ -49,7 +50,7 @@ void kv_batch_put(struct kv *kv, struct kv_batch *batch, enum kv_family family, 
 void kv_batch_delete(struct kv *kv, struct kv_batch *batch, enum kv_family family, struct slice key);
 
 /* All of the batch, or nothing: 0 or -EIO. With `sync` it survives a power cut. The batch keeps its rows either way. */
-int kv_write(struct kv *kv, struct kv_batch *batch, bool sync);
+[[nodiscard]] int kv_write(struct kv *kv, struct kv_batch *batch, bool sync);
 
 /*
  * Rows of that range were removed or replaced by shorter ones: their space is to come back without waiting for later
@@ -64,7 +65,7 @@ void kv_compact(struct kv *kv, enum kv_family family);
 bool kv_compact_meta_start(struct kv *kv);
 
 /* Removes all rows of a family other than KV_META, without reading them. Nobody else uses the database meanwhile. */
-int kv_clear(struct kv *kv, enum kv_family family);
+[[nodiscard]] int kv_clear(struct kv *kv, enum kv_family family);
 
 /* The first report of damage that any call met, which names the file; NULL: none did. */
 const char *kv_damage(struct kv *kv);
@@ -139,7 +140,7 @@ static inline int kv_holds(struct kv *kv, enum kv_family family, struct slice ke
 }
 
 /* Makes all earlier writes survive a power cut. 0, -EIO or -ENOMEM. */
-static inline int kv_sync(struct kv *kv)
+[[nodiscard]] static inline int kv_sync(struct kv *kv)
 {
 	struct kv_batch *batch = kv_batch_open();
 	int rc;
@@ -152,7 +153,7 @@ static inline int kv_sync(struct kv *kv)
 }
 
 /* Writes one row of KV_META, or deletes it if `value` has NULL data. 0, -EIO or -ENOMEM. */
-static inline int kv_set_meta(struct kv *kv, struct slice key, struct slice value, bool sync)
+[[nodiscard]] static inline int kv_set_meta(struct kv *kv, struct slice key, struct slice value, bool sync)
 {
 	struct kv_batch *batch = kv_batch_open();
 	int rc;

@@ -80,12 +80,13 @@ struct records_work {
 };
 
 void records_work_start(struct store *store, struct records_work *work);
-int records_write_now(struct records_work *work, const struct record *records, unsigned count); /* 0 or -EIO */
+[[nodiscard]] int records_write_now(
+	struct records_work *work, const struct record *records, unsigned count); /* 0 or -EIO */
 
 /* For a migration, before anything else uses its tables. A record that is added is copied, and must not be sealed. */
 struct kv_batch;
 void records_add(const struct store *store, struct kv_batch *batch, const struct record *record);
-int records_write_at_start(const struct store *store, struct kv_batch *batch); /* syncs; 0 or -errno */
+[[nodiscard]] int records_write_at_start(const struct store *store, struct kv_batch *batch); /* syncs; 0 or -errno */
 
 /* 0, -ENOENT, -ENOMEM or -EIO. *value is malloc'ed, or NULL on failure. Any thread. */
 int records_get(const struct store *store, enum record_table table, struct slice id, char **value, size_t *size);

@@ -74,7 +74,7 @@ struct reservation_stream {
 
 /* The stream's reservation is under way from before the first until after the second. False: the slot cannot take it.
  */
-bool reservation_add_stream(struct reservation *slot, struct reservation_stream stream);
+[[nodiscard]] bool reservation_add_stream(struct reservation *slot, struct reservation_stream stream);
 void reservation_remove_stream(struct reservation *slot, struct reservation_stream stream);
 
 /* What an earlier run left, or nothing. What was not used for 62 days is forgotten. 0, -errno and why. */
@@ -97,10 +97,10 @@ unsigned reservations_file_count(const struct reservations *reservations);
 /* The hash of a file that no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
 int reservations_hash_file(const char *path, uint64_t *hash);
 /* Likewise, and it is on the disk then. */
-int reservations_sync(struct reservations *reservations, unsigned number, uint64_t *hash);
+[[nodiscard]] int reservations_sync(struct reservations *reservations, unsigned number, uint64_t *hash);
 
 /* The slot of that name, found or made; NULL: another file is needed, and cannot be made. */
-struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);
+[[nodiscard]] struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);
 
 struct store;
 struct reservations *store_reservations(const struct store *store); /* store.c */

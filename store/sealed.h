@@ -59,9 +59,10 @@ void sealed_close(struct sealed *sealed);
  * The thread that writes the database. expires_s: wall seconds; 0: never. 0; -ENOMEM; -E2BIG; -EIO: the database takes
  * no more until kv_reopen(). What a name named before is replaced.
  */
-int sealed_put(
+[[nodiscard]] int sealed_put(
 	struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t expires_s, bool sync);
-int sealed_remove(struct sealed *sealed, const struct sealed_name *name, bool sync); /* -ENOENT: there is none */
+[[nodiscard]] int sealed_remove(
+	struct sealed *sealed, const struct sealed_name *name, bool sync); /* -ENOENT: there is none */
 /*
  * Any thread. 0 and *value, malloc'ed; -ENOENT: there is none, or its time is over; -EBADMSG: it was altered, or is
  * under a key that is not known here; -EIO; -ENOMEM.

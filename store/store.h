@@ -59,7 +59,8 @@ struct store_ticket {
  * Appends a receipt to the calling shard's journal. 1: durable as promised already, `ticket` unused. 0: ticket->done
  * follows on the shard. -EAGAIN: the journal is full: try again later.
  */
-int store_append(struct store *store, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);
+[[nodiscard]] int store_append(
+	struct store *store, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);
 
 /* False while commits fail or a journal is nearly full: new calls get 503 before a provider is called. */
 bool store_writable(const struct store *store);

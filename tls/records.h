@@ -21,7 +21,7 @@ struct tls_records {
 void tls_records_fini(struct tls_records *records); /* Every buffer has been given back. */
 
 /* An empty buffer for at least `bytes`, or NULL when memory is out. */
-struct buffer *tls_records_take(struct tls_records *records, size_t bytes);
+[[nodiscard]] struct buffer *tls_records_take(struct tls_records *records, size_t bytes);
 
 /* The buffer whose `data` was `memory` when it was taken. */
 static inline struct buffer *tls_record_buffer(void *memory)

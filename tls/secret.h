@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-void *secret_take(size_t bytes);              /* zeroed; NULL when memory is out */
+[[nodiscard]] void *secret_take(size_t bytes);              /* zeroed; NULL when memory is out */
 void secret_give(void *secret, size_t bytes); /* NULL is let pass */
 
 #endif

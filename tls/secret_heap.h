@@ -18,7 +18,7 @@ void secret_heap_set_up(void);
 void secret_heap_prepare(void);
 
 /* As malloc(), free() and realloc(). */
-void *secret_heap_take(size_t bytes);
+[[nodiscard]] void *secret_heap_take(size_t bytes);
 void secret_heap_give(void *memory);
 void *secret_heap_resize(void *memory, size_t bytes);
 

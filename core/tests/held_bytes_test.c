@@ -352,7 +352,7 @@ static void *ask_for_too_much(void *done)
 
 	holding_add(&first.held, MIB);
 	while (!atomic_load((_Atomic bool *)done))
-		holding_take(&second.held, 1000 * MIB, HELD_BEGUN);
+		(void)holding_take(&second.held, 1000 * MIB, HELD_BEGUN); /* cmocka cannot assert on this thread */
 	return NULL;
 }
 

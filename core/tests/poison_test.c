@@ -34,13 +34,13 @@ static char *in_arena(const struct fault *fault)
 
 	arena_pool_init(&pool, 4);
 	arena_init(&arena, &pool, BOUND_BYTES);
-	arena_alloc(&arena, SMALL_BYTES);
+	assert_non_null(arena_alloc(&arena, SMALL_BYTES));
 	memory = arena_alloc(&arena, fault->bytes);
 	if (fault->freed) {
 		arena_fini(&arena);
-		arena_alloc(&arena, SMALL_BYTES);
+		assert_non_null(arena_alloc(&arena, SMALL_BYTES));
 	}
-	arena_alloc(&arena, fault->bytes);
+	assert_non_null(arena_alloc(&arena, fault->bytes));
 	return memory;
 }
 
@@ -59,7 +59,7 @@ static char *in_temporary_part(const struct fault *fault)
 	arena_make_temporary(&arena, memory);
 	temporary = arena_split_temporary(&arena);
 	arena_fini(&temporary);
-	arena_alloc(&arena, fault->bytes);
+	assert_non_null(arena_alloc(&arena, fault->bytes));
 	return memory;
 }
 
@@ -68,11 +68,11 @@ static char *in_pool(const struct fault *fault)
 	struct pool pool;
 	char *memory;
 
-	pool_open(&pool, fault->bytes, 4);
+	assert_int_equal(pool_open(&pool, fault->bytes, 4), 0);
 	memory = pool_take(&pool);
 	if (fault->freed)
 		pool_give(&pool, memory);
-	pool_take(&pool);
+	assert_non_null(pool_take(&pool));
 	return memory;
 }
 
@@ -83,8 +83,7 @@ static char *in_freelist(const struct fault *fault)
 
 	if (fault->freed)
 		freelist_give(&list, memory);
-	/* cppcheck-suppress leakReturnValNotUsed ; the child ends with the fault */
-	freelist_take(&list, fault->bytes);
+	assert_non_null(freelist_take(&list, fault->bytes));
 	return memory;
 }
 
@@ -98,7 +97,7 @@ static char *in_large_block(const struct fault *fault)
 	memory = large_take(&pool, &bytes);
 	if (fault->freed)
 		large_give(&pool, memory, bytes);
-	large_take(&pool, &bytes);
+	assert_non_null(large_take(&pool, &bytes));
 	return memory;
 }
 
@@ -110,7 +109,7 @@ static char *in_configuration(const struct fault *fault)
 	config_memory_init(&config, BOUND_BYTES);
 	config.packed = true;
 	memory = config_alloc(&config, 1, fault->bytes);
-	config_alloc(&config, 1, fault->bytes);
+	assert_non_null(config_alloc(&config, 1, fault->bytes));
 	return memory;
 }
 
@@ -145,7 +144,9 @@ static void test_write(void **state)
 
 #define FAULT(title, ...)                                                                                              \
 	{                                                                                                              \
-		.name = title, .test_func = test_write, .initial_state = &(struct fault){__VA_ARGS__},                 \
+		.name = title,                                                                                         \
+		.test_func = test_write,                                                                               \
+		.initial_state = &(struct fault){__VA_ARGS__},                                                         \
 	}
 #define OVERFLOW(place, bytes) FAULT("overflow " #place " " #bytes, place, bytes, false, bytes, "heap-buffer-overflow")
 #define USE_AFTER_FREE(place, bytes) FAULT("use after free " #place " " #bytes, place, bytes, true, 0, "use-after-free")

@@ -36,7 +36,7 @@ void output_init(struct output *output);
 void output_drop(struct output_pool *pool, struct output *output); /* no send is in flight */
 
 /* Contiguous room for `size` bytes, or NULL (and `failed`); then commit how many of them were written. */
-char *output_reserve(struct output_pool *pool, struct output *output, size_t size);
+[[nodiscard]] char *output_reserve(struct output_pool *pool, struct output *output, size_t size);
 void output_commit(struct output *output, size_t size);
 
 void output_copy(struct output_pool *pool, struct output *output, struct slice bytes);

@@ -46,7 +46,7 @@ void sse_init(struct sse_parser *parser, char *memory, size_t capacity);
 void sse_init_growing(struct sse_parser *parser, struct arena *arena, char *joined, size_t capacity);
 
 /* Makes `joined` hold so many bytes, for a caller that uses it too. It may move. False: memory is out. */
-bool sse_reserve_joined(struct sse_parser *parser, size_t bytes);
+[[nodiscard]] bool sse_reserve_joined(struct sse_parser *parser, size_t bytes);
 
 /*
  * Takes from the front of *bytes. SSE_EVENT: one event, valid until the next call (its slices may point into the bytes

@@ -34,8 +34,9 @@ struct summaries {
 };
 
 void summaries_add(struct summaries *summaries, const struct receipt *receipt, uint64_t now_ns);
-int summaries_put(const struct summaries *summaries, struct kv *kv, struct kv_batch *batch); /* 0, -EIO, -ENOMEM */
-void summaries_clear(struct summaries *summaries);                                           /* frees its memory */
+/* 0, -EIO or -ENOMEM. */
+[[nodiscard]] int summaries_put(const struct summaries *summaries, struct kv *kv, struct kv_batch *batch);
+void summaries_clear(struct summaries *summaries); /* frees its memory */
 
 /* Adds the removal of some old rows to the batch. Returns how many, or -EIO. */
 int summaries_expire(struct kv *kv, struct kv_batch *batch, uint64_t now_ns);

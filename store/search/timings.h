@@ -28,7 +28,7 @@ struct timings {
 };
 
 /* These return 0, -ENOMEM, or -E2BIG if there are too many groups. */
-int timings_reserve(struct timings *timings, uint32_t group_count); /* makes the rows that are missing */
+[[nodiscard]] int timings_reserve(struct timings *timings, uint32_t group_count); /* makes the rows that are missing */
 int timings_add(struct timings *timings, struct timing_row *row, enum timing timing, uint64_t ms, uint32_t count);
 
 /* Writes the response into the query, the group with the most requests first. The names are those of groups.h. */

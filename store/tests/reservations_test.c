@@ -103,7 +103,7 @@ static void test_money_outlasts_a_long_run(void **state)
 	budget->under_way[0].nusd = 12;
 	balance->lost[0].period = RESERVATION_FOREVER;
 	balance->lost[0].nusd = 34;
-	reservations_slot(r, 9, TODAY + 100);
+	assert_non_null(reservations_slot(r, 9, TODAY + 100));
 	reservations_close(r);
 	r = open_on(TODAY + 100);
 	assert_int_equal(reservations_slot(r, 7, TODAY + 100)->under_way[0].nusd, 12);

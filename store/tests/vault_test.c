@@ -551,7 +551,7 @@ SPEC(absent_cache_rows_are_known_through_drawn_changes_and_starts)
 		for (unsigned id = 0; id < ROUNDS; id++) {
 			struct vault_row row = cached_row(&id);
 
-			vault_remove(vault, &row.name);
+			(void)vault_remove(vault, &row.name); /* there may be no such row */
 			assert_true(id > 0 || !vault->presence.complete);
 			put_cached_rows(&rand, CACHED_IDS / 16);
 			now_s += TTL_S / 3;
@@ -644,7 +644,7 @@ SPEC(drawn_groups_keep_their_order_and_their_sums)
 		struct vault_row row = cached_row(&id);
 
 		if (kind == 0) {
-			vault_remove(vault, &row.name);
+			(void)vault_remove(vault, &row.name); /* there may be no such row */
 			letters[id] = 0;
 		} else if (kind == 1) {
 			assert_int_equal(vault_expire(vault, now_s, 16), 0);

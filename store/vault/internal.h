@@ -117,23 +117,24 @@ static inline bool compaction_fits(uint64_t kept_bytes, uint64_t free_bytes, uin
 
 /* entry.c. Each write is one batch, with the indexes, the accounts and the parent's count of children. */
 int totals_read(struct vault *vault);
-int totals_sync(struct vault *vault); /* also syncs all earlier writes */
+[[nodiscard]] int totals_sync(struct vault *vault); /* also syncs all earlier writes */
 int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage);
 int entry_decode(struct slice key, struct slice value, struct vault_entry *entry);
 int entry_read(struct vault *vault, struct slice key, struct vault_entry *entry);
 int entry_read_parent(
 	struct vault *vault, const struct vault_entry *child, struct vault_entry *parent); /* -ENOENT if none */
-int entry_insert(struct vault *vault, const struct vault_entry *entry, struct slice sealed,
+[[nodiscard]] int entry_insert(struct vault *vault, const struct vault_entry *entry, struct slice sealed,
 	const struct vault_entry *parent, const struct vault_entry *replaced, bool sync);
-int entry_update(struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync);
+[[nodiscard]] int entry_update(
+	struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, bool sync);
 /* Gives a row another expiry or other accounts, and another sealed value unless that has NULL data. */
-int entry_rewrite(
+[[nodiscard]] int entry_rewrite(
 	struct vault *vault, const struct vault_entry *before, const struct vault_entry *after, struct slice sealed);
 int entry_displace(struct vault *vault, const struct vault_entry *entry);
 void entry_hold(struct vault *vault, const struct vault_entry *entry, struct slice sealed); /* adds it to the group */
 int entry_insert_held(struct vault *vault);
 /* Several entries must have the same accounts and no parent. */
-int entry_delete(struct vault *vault, const struct vault_entry *entries, unsigned count, bool sync);
+[[nodiscard]] int entry_delete(struct vault *vault, const struct vault_entry *entries, unsigned count, bool sync);
 /* Finds the next rows before `newest` that its account must lose, as entry_delete() takes them. Returns how many. */
 int entry_oldest_beyond(struct vault *vault, const struct vault_entry *newest, unsigned account, uint64_t bytes_max,
 	struct vault_entry oldest[static GROUP_ROWS_MAX]);
@@ -155,6 +156,6 @@ void shares_forget(struct vault *vault);
 
 /* vault.c */
 bool vault_has_room(struct vault *vault, uint64_t bytes);
-int vault_write_group(struct vault *vault); /* 0 or -EIO */
+[[nodiscard]] int vault_write_group(struct vault *vault); /* 0 or -EIO */
 
 #endif

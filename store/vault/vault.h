@@ -77,19 +77,20 @@ int vault_recover(struct vault *vault, uint64_t now_s);
  * disk reserve, -E2BIG or -ENOMEM. Returns -ESTALE if a linked row's parent is gone or its name is taken; the row can
  * then be stored without its link. Also -ESTALE if the row that it was to replace has changed or is gone.
  */
-int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s);
+[[nodiscard]] int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s);
 
 /* Like vault_put(), but keeps an existing row unless `replaces` is true: returns -EEXIST, with the row in *found. */
 typedef bool vault_replaces(struct slice found, struct slice value);
-int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s, vault_replaces *replaces,
-	struct vault_found *found);
+[[nodiscard]] int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s,
+	vault_replaces *replaces, struct vault_found *found);
 
 /* Returns 0, -ENOENT, -ENOMEM, or -EBADMSG if the row was altered or is encrypted under an unknown key. */
 int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_s, bool with_inherited,
 	struct vault_found *found);
 void vault_found_fini(struct vault_found *found);
 
-int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT if there is no such row */
+/* -ENOENT if there is no such row. */
+[[nodiscard]] int vault_remove(struct vault *vault, const struct sealed_name *name);
 
 struct vault_sweep { /* Set the first three members, and zero the rest. */
 	enum sealed_purpose purpose;

@@ -41,10 +41,10 @@ static struct sim_disk *disk_from_image(struct accident *accident, bool deletes_
 	accident->starts++;
 	sim_disk_use(disk);
 	if (!accident->is_snapshot)
-		disk_make(ID_PATH, sizeof(mark), &mark, sizeof(mark));
+		(void)disk_make(ID_PATH, sizeof(mark), &mark, sizeof(mark)); /* a clone is never full */
 	else if (deletes_id)
 		disk_remove(ID_PATH);
-	disk_sync_names("/data");
+	(void)disk_sync_names("/data"); /* it fails only if there is no directory to sync */
 	sim_disk_use(NULL);
 	return disk;
 }

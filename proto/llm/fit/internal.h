@@ -10,7 +10,7 @@
 #define FIT_EMPTY_TURN "(empty)"
 
 /* fit.c */
-void *fit_alloc(struct fit *fit, size_t size); /* zeroed, or NULL */
+[[nodiscard]] void *fit_alloc(struct fit *fit, size_t size); /* zeroed, or NULL */
 struct slice fit_join(struct fit *fit, struct slice a, struct slice b, struct slice c);
 struct slice fit_quote(struct fit *fit, struct slice text);
 struct slice fit_number(struct fit *fit, int64_t number);

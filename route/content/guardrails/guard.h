@@ -101,7 +101,7 @@ bool guard_may_search(struct guard *guard, size_t bytes);
 
 /* When out of memory, these make the guard refuse the call. */
 struct slice guard_allocated(struct guard *guard, struct slice bytes); /* returns them; NULL data refuses the call */
-void *guard_alloc(struct guard *guard, size_t bytes);                  /* zeroed */
+[[nodiscard]] void *guard_alloc(struct guard *guard, size_t bytes);    /* zeroed */
 bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes); /* also reserves parser padding */
 void guard_add(struct guard *guard, struct text *text, struct slice bytes);
 void guard_add_quoted(struct guard *guard, struct text *text, struct slice string);

@@ -29,7 +29,8 @@ struct limit_history { /* zeroed: empty */
 };
 
 void limit_history_fini(struct limit_history *history);
-bool limit_history_reserve(struct limit_history *history, size_t rows); /* adds room; false: out of memory */
+/* Adds room. False: out of memory. */
+[[nodiscard]] bool limit_history_reserve(struct limit_history *history, size_t rows);
 
 /* Appends a meter's current counts to the history, which must have room for LIMIT_HISTORY_METER_ROWS. */
 void limit_history_add(

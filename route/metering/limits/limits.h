@@ -186,7 +186,7 @@ void limit_request_init(struct limit_request *request, struct limit_shard *shard
 
 /* request->ask says what for; its lease is decided here. 1: request->answer is there. 0: decided() follows. -EAGAIN:
  * the owner shard has not started yet. */
-int limit_request_start(struct limit_request *request, const struct limit_ask *ask);
+[[nodiscard]] int limit_request_start(struct limit_request *request, const struct limit_ask *ask);
 void limit_count_over_budget(const struct limit_request *request); /* see ask.may_wait_for_money */
 
 /*
@@ -245,7 +245,7 @@ const struct allowance *limit_allowance_of(const struct limit_subject *subject, 
 
 /* All but message and granted is set; the amounts come back as granted. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
  * reservation from then on, or is given back. */
-int limit_extension_start(struct limit_extension *extension);
+[[nodiscard]] int limit_extension_start(struct limit_extension *extension);
 int limit_extension_give_back(struct limit_extension *extension); /* 1: done; 0: returned() follows */
 
 /*

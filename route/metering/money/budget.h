@@ -242,7 +242,7 @@ void budget_begin_periods(const struct budget_scope *scopes, unsigned count, uin
 bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
 
 /* Reserves what budget_fits() allowed. False, with nothing reserved: another process has taken the room since. */
-bool budget_claim(
+[[nodiscard]] bool budget_claim(
 	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal);
 
 /* Takes a reservation back, or a part of it, and books what was spent. */

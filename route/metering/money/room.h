@@ -65,7 +65,7 @@ int64_t budget_window_idle_nusd(const struct budget_scope *scope, enum budget_wi
  * Reserves all of `nusd` in every account, if each has room for it or has no other calls. Otherwise it reserves
  * nothing, and fills *refusal. For the owner shard, and never for a balance.
  */
-bool budget_claim_alone(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t held_nusd,
-	int64_t nusd, struct budget_refusal *refusal);
+[[nodiscard]] bool budget_claim_alone(const struct budget_scope *scopes, unsigned count, uint32_t moment,
+	int64_t held_nusd, int64_t nusd, struct budget_refusal *refusal);
 
 #endif

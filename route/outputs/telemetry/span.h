@@ -88,7 +88,7 @@ struct span_queue {
 void span_queue_init(struct span_queue *queue);
 
 /* For the writer: returns a cleared span, which push publishes. NULL: the queue is full, and the loss is counted. */
-struct span *span_queue_reserve(struct span_queue *queue);
+[[nodiscard]] struct span *span_queue_reserve(struct span_queue *queue);
 void span_queue_push(struct span_queue *queue);
 
 /* Copies messages for a reserved span, if its owner's share has room and few spans wait. A loss is counted. */

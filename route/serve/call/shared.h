@@ -62,7 +62,7 @@ enum { BODY_UNCOUNTED_BYTES = 32 * 1024 };
 /* So many bytes of the body have arrived. False: there is no room for them, and the call has been refused. */
 bool body_count(struct call *call, size_t bytes);
 /* Counts what a call holds later, until the call is freed. False: there is no room. */
-bool body_hold(struct call *call, size_t bytes);
+[[nodiscard]] bool body_hold(struct call *call, size_t bytes);
 void body_uncount(struct call *call);                /* once the body is parsed */
 bool body_share_is_crowded(const struct call *call); /* its workspace has lately filled its share */
 

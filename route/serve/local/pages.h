@@ -15,7 +15,7 @@ extern const struct route page_balance_routes[], page_conversations_routes[], pa
 bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
 
 /* Zeroed memory of the request. NULL: there is none, and the request has been refused. */
-void *page_alloc(struct request *request, size_t bytes);
+[[nodiscard]] void *page_alloc(struct request *request, size_t bytes);
 
 void page_print(struct request *request); /* a handler: responds with the JSON that its route prints */
 

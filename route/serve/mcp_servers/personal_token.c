@@ -83,7 +83,8 @@ static void on_data(struct upstream_call *upstream, struct slice data)
 {
 	struct renewal *renewal = container_of(upstream, struct renewal, upstream);
 
-	arena_text_reserve(&renewal->arena, &renewal->response, data.size); /* a response with a gap is no JSON */
+	/* Without room the text becomes full, and on_end() then reads an empty response. */
+	(void)arena_text_reserve(&renewal->arena, &renewal->response, data.size);
 	text_add(&renewal->response, data);
 }
 
