@@ -1,23 +1,35 @@
 """Chooses the jobs of a run and their order, and remembers each run's times and failures for the next."""
 
+import re
 from dataclasses import replace
 from pathlib import Path, PurePath
 
+from builds import REAL, SANITIZED, SANITIZED_GATEWAYS
 from job import Job, Time
 from runner import Results
 
 # Each job's processor seconds and seconds. They order the jobs in a build that has measured none.
 KEPT_TIMES = Path(__file__).with_name("times.txt")
+# A name selects a job that needs one of these only if it selects no other.
+SLOW_TO_PREPARE = {SANITIZED, SANITIZED_GATEWAYS, REAL}
 
 
-def named(tests: list[Job], name: str) -> list[Job]:
-    """Takes a job's whole name, else its last part, else any part. A test's path stands for its name."""
+def matching(tests: list[Job], name: str) -> list[Job]:
+    """Takes a job's whole name, else its last part, else its folder, else any part. A test's path stands for its name."""
     name = name.removeprefix("tools/tests/e2e/").removesuffix(".test.mjs").removesuffix(".c")
     return (
         [job for job in tests if job.name == name]
         or [job for job in tests if PurePath(job.name).name in (name, f"{name}_test")]
-        or [job for job in tests if name in job.name]
+        or [job for job in tests if name.endswith("/") and job.name.startswith(name)]
+        or [job for job in tests if name and name in job.name]
     )
+
+
+def named(tests: list[Job], names: str) -> list[Job]:
+    """Commas separate the names, unless a space follows, as it does within a job's name. Empty: one of them selects nothing."""
+    usual = [job for job in tests if not job.needs.keys() & SLOW_TO_PREPARE]
+    parts = [matching(usual, name) or matching(tests, name) for name in re.split(r",(?! )", names)]
+    return list({job.name: job for part in parts for job in part}.values()) if all(parts) else []
 
 
 def with_builds(tests: list[Job], builds: list[Job]) -> list[Job]:

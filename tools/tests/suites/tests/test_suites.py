@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 import plan
+from builds import SANITIZED
 from job import Counts, Job, Lane, Time
 from runner import LOAD_MAX, WIDTHS, Queue, Results, Started
 
@@ -81,14 +82,21 @@ class Lanes(unittest.TestCase):
 
 class Plan(unittest.TestCase):
     def test_names(self):
-        tests = [job(name) for name in ("a/bill", "b/bill", "a/bill_long", "c/tests/x_test", "c/tests/x_test under ASan")]
+        tests = [job(name) for name in ("a/bill", "b/bill", "a/bill_long", "c/tests/x_test", "d/b/y", "sim, new seeds")]
+        tests.append(job("c/tests/x_test under ASan", needs=[SANITIZED]))
         for name, chosen in [
             ("tools/tests/e2e/a/bill.test.mjs", ["a/bill"]),
             ("bill", ["a/bill", "b/bill"]),
             ("x", ["c/tests/x_test"]),
             ("c/tests/x_test.c", ["c/tests/x_test"]),
             ("a/", ["a/bill", "a/bill_long"]),
+            ("b/", ["b/bill"]),
+            ("tests/", ["c/tests/x_test"]),
+            ("under ASan", ["c/tests/x_test under ASan"]),
+            ("c/,bill,b/bill,sim, new seeds", ["c/tests/x_test", "a/bill", "b/bill", "sim, new seeds"]),
             ("nothing", []),
+            ("bill,nothing", []),
+            ("bill,", []),
         ]:
             self.assertEqual([each.name for each in plan.named(tests, name)], chosen)
 
