@@ -49,9 +49,14 @@ static void visit_secrets(struct walk *walk, const struct schema *schema, const 
 	}
 }
 
+static void name_row(struct walk *walk, struct slice name)
+{
+	sealed_key(&(struct sealed_name){SEALED_CONFIGURATION, SLICE(""), name}, walk->row);
+}
+
 static void run(struct walk *walk, const struct config_node *root)
 {
-	sealed_key(&(struct sealed_name){SEALED_CONFIGURATION, SLICE(""), SLICE("")}, walk->row);
+	name_row(walk, SLICE(""));
 	visit_secrets(walk, &settings_schema, root);
 	if (walk->sealed)
 		sealed_close(walk->sealed);
@@ -172,6 +177,17 @@ void encrypted_write(
 	run(&(struct walk){encrypt_secret, data_dir, memory, .errors = errors}, root);
 }
 
+void encrypted_write_one(
+	struct config_node *secret, const char *data_dir, struct config_memory *memory, struct config_report *errors)
+{
+	struct walk walk = {.data_dir = data_dir, .memory = memory, .errors = errors};
+
+	name_row(&walk, SLICE(""));
+	encrypt_secret(&walk, secret);
+	if (walk.sealed)
+		sealed_close(walk.sealed);
+}
+
 const char *encrypted_data_dir(const struct config_node *root)
 {
 	const struct config_node *given = config_member(root, "data_dir");
@@ -197,7 +213,7 @@ static struct slice convert_file(struct slice bytes, bool seals, const char *dat
 	char *sealed;
 
 	config_report_init(&ignored, memory);
-	sealed_key(&(struct sealed_name){SEALED_CONFIGURATION, SLICE(""), SLICE("file")}, walk.row);
+	name_row(&walk, SLICE("file"));
 	if (!open_key(&walk, &(struct config_node){0}))
 		return result;
 	if (!seals) {

@@ -21,6 +21,10 @@ static inline bool secret_is_variable(struct slice text)
 void encrypted_write(
 	struct config_node *root, const char *data_dir, struct config_memory *memory, struct config_report *errors);
 
+/* Likewise, for the value of one secret field. */
+void encrypted_write_one(
+	struct config_node *secret, const char *data_dir, struct config_memory *memory, struct config_report *errors);
+
 /* The line of the first secret in `root`, parsed verbatim, that is neither encrypted nor a variable. 0: none. */
 unsigned encrypted_first_in_clear(const struct config_node *root);
 unsigned encrypted_first(const struct config_node *root); /* likewise, of one that is encrypted */

@@ -290,6 +290,37 @@ const tests = {
         await again.stop();
       }
     }),
+
+  "init takes along each key from a variable, in any layout of the stored setup": (user) =>
+    withListener(async (provider, keys) => {
+      const variables = { A: "key-a", B: "key-b", C: "key with spaces\n", D: "key-d" },
+        line = (name, key) => `{ name: ${name}, kind: vllm, base_url: "${provider}/v1", credentials: [{ ${key} }] }`,
+        comment = "# Not a key: { api_key: ${UNSET} }";
+      fs.mkdirSync(user.at("tollgate-data"));
+      user.write(
+        "tollgate-data/config.yaml",
+        `${comment}
+providers: [${line("a", 'api_key: "${A}"')}, ${line("b", 'api_key: "${B}"')},
+  ${line("c", "api_key:  '${C}'")}, ${line("d", '"api_key": "${D:-no-key-für-d}"')}, ${line("e", 'api_key: "${A}"')}]
+models: [${[..."abcde"].map((name) => `{ id: ${name}, provider: ${name} }`)}]\n`,
+      );
+      const gateway = await user.serve(["--listen", user.address, "--no-config"], variables);
+      await user.shell("tollgate init -o whole.yaml; tollgate init");
+      await gateway.stop();
+      for (const name of ["whole.yaml", "tollgate.yaml"]) {
+        assert.ok(user.read(name).includes(comment));
+        assert.doesNotMatch(user.read(name), /key-[abd]|key with/);
+        const again = await user.serve(["-c", name]),
+          key = user.read("tollgate-data/app.key"),
+          sent = [];
+        for (const model of "abcde") {
+          await (await post(user, "/v1/chat/completions", chat(model), { key })).text();
+          sent.push(keys.at(-1).replace("Bearer ", ""));
+        }
+        assert.deepEqual(sent, ["key-a", "key-b", "key with spaces", "key-d", "key-a"], name);
+        await again.stop();
+      }
+    }),
 };
 
 export const suites = [userSuite("the gateway of the folder", tests)];
