@@ -8,23 +8,12 @@ static const char *const sections[] = {"general_settings", "litellm_settings", "
 
 #define TOP_LEVEL "model_list mcp_servers include general_settings litellm_settings router_settings"
 
-/* A quick test that spares most of our own files a second parse. A NUL may mean UTF-16, which hides the words. */
-static bool may_be_litellm(struct slice yaml)
-{
-	for (struct slice rest = SLICE(TOP_LEVEL); rest.data;)
-		if (slice_contains(yaml, slice_cut(&rest, ' ')))
-			return true;
-	return memchr(yaml.data, '\0', yaml.size) != NULL;
-}
-
 bool adapt_recognizes(struct slice yaml)
 {
 	const struct config_node *root;
 	struct config_memory memory;
 	bool found = false;
 
-	if (!may_be_litellm(yaml))
-		return false;
 	config_memory_init(&memory, MEMORY_BYTES_MAX);
 	root = config_parse_verbatim(yaml, &memory);
 	if (root && root->kind == CONFIG_MAP && !memory.failed && !config_member(root, "admin"))
