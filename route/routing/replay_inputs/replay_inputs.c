@@ -85,31 +85,6 @@ void inputs_write(struct replay_inputs *inputs, enum input_kind kind, const uint
 		append_beyond_first(inputs, kind, numbers, count);
 }
 
-/* As unpack_varint(), for bytes that put() wrote or that inputs_load() checked. */
-static uint64_t take(const char **at)
-{
-	const uint8_t *bytes = (const uint8_t *)*at;
-	uint64_t value = *bytes & 0x7f;
-
-	for (unsigned shift = 7; *bytes++ & 0x80; shift += 7)
-		value |= (uint64_t)(*bytes & 0x7f) << shift;
-	*at = (const char *)bytes;
-	return value;
-}
-
-/* Checks a number as unpack_varint() does, without working out its value. */
-static void skip_number(struct unpacker *in)
-{
-	const char *last = in->at;
-
-	while (last < in->end && *last & 0x80)
-		last++;
-	if (last < in->end && last - in->at < NUMBER_BYTES_MAX - 1)
-		in->at = last + 1;
-	else
-		unpack_varint(in);
-}
-
 /* Returns its kind. */
 static unsigned check_input(struct unpacker *in)
 {
@@ -117,7 +92,7 @@ static unsigned check_input(struct unpacker *in)
 
 	in->bad |= count > NUMBERS_MAX;
 	for (unsigned i = 0; i < count && !in->bad; i++)
-		skip_number(in);
+		unpack_varint(in);
 	return head % KINDS_MAX;
 }
 
@@ -168,21 +143,21 @@ bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
 bool inputs_next(const struct replay_inputs *inputs, enum input_kind kind, void *input, size_t size, size_t *at)
 {
 	const struct span span = inputs_have(inputs, kind) ? span_of(inputs, kind) : (struct span){0};
-	const char *next = inputs->bytes + MAX(*at, (size_t)span.start);
+	struct unpacker in = {.at = inputs->bytes + MAX(*at, (size_t)span.start), .end = inputs->bytes + span.end};
 	uint64_t *numbers = input;
 
-	while (next < inputs->bytes + span.end) {
-		const uint64_t head = take(&next), count = head / KINDS_MAX;
+	while (in.at < in.end) {
+		const uint64_t head = unpack_varint(&in), count = head / KINDS_MAX;
 		const size_t wanted = head % KINDS_MAX == kind ? size / sizeof(*numbers) : 0;
 
 		for (size_t i = 0; i < MAX(count, wanted); i++) {
-			const uint64_t number = i < count ? take(&next) : 0;
+			const uint64_t number = i < count ? unpack_varint(&in) : 0;
 
 			if (i < wanted)
 				numbers[i] = number;
 		}
 		if (head % KINDS_MAX == kind) {
-			*at = (size_t)(next - inputs->bytes);
+			*at = (size_t)(in.at - inputs->bytes);
 			return true;
 		}
 	}
