@@ -15,7 +15,7 @@ const struct config_node *catalog_row_tree(const struct catalog_row *row, struct
 {
 	static _Thread_local struct config_memory kept = {.max_bytes = SIZE_MAX};
 	static _Thread_local struct trie trees; /* by the address of the row's text */
-	const struct slice name = slice_of(&row->yaml, sizeof(row->yaml));
+	const struct slice name = slice_of(&row->yaml.data, sizeof(row->yaml.data));
 	const struct config_node *tree = row->node ? row->node : trie_get(&trees, name);
 
 	(void)memory;

@@ -60,7 +60,7 @@ const struct config_node *catalog_row_tree(const struct catalog_row *row, struct
 	if (row->node)
 		return row->node;
 	config_report_init(&errors, memory);
-	node = catalog_parse(slice_of_string(row->yaml), memory, &errors);
+	node = catalog_parse(row->yaml, memory, &errors);
 	if (!node) /* a test reads every built-in row, so only memory can be the cause */
 		memory->failed = true;
 	return node;

@@ -11,7 +11,7 @@
 /* Each of these three lists ends with an item of zeros. */
 struct catalog_row {
 	const char *names;              /* patterns */
-	const char *yaml;               /* a built-in row is parsed when it matches */
+	struct slice yaml;              /* a built-in row is parsed when it matches */
 	const struct config_node *node; /* a file's row has been parsed */
 };
 
@@ -26,7 +26,7 @@ struct catalog_source {
 };
 
 /* A catalog is a list of sources. This one is built from data/. */
-extern const struct catalog_source catalog_built_in[];
+extern const struct catalog_source *const catalog_built_in;
 
 /* The tree of a catalog's text, in which there are no variables. NULL: see `errors` and memory->failed. */
 const struct config_node *catalog_parse(struct slice yaml, struct config_memory *memory, struct config_report *errors);

@@ -82,6 +82,23 @@ static void what_configurations_leave_open(void **state)
 	settings_free(settings);
 }
 
+/* The built-in catalog is indexed by its files' layout, which must give what the YAML parser finds. */
+static void assert_same_section(
+	const struct catalog_section *indexed, const struct catalog_section *parsed, struct config_memory *memory)
+{
+	const struct catalog_row *row = indexed->rows;
+
+	assert_string_equal(indexed->providers, parsed->providers);
+	for (const struct catalog_row *wanted = parsed->rows; wanted->names; wanted++, row++) {
+		const struct config_node *tree = catalog_row_tree(row, memory);
+
+		assert_string_equal(row->names, wanted->names);
+		assert_non_null(tree);
+		assert_int_equal(tree->weight, wanted->node->weight);
+	}
+	assert_null(row->names);
+}
+
 static void the_built_in_files_are_valid(void **state)
 {
 	static const char *const paths[] = {"route/providers/catalog/data/by_hand.yaml",
@@ -92,17 +109,15 @@ static void the_built_in_files_are_valid(void **state)
 	(void)state;
 	config_memory_init(&memory, 1 << 30);
 	for (size_t i = 0; i < COUNT(paths); i++) {
-		assert_string_equal(
-			settings_catalog_load(paths[i], &memory, quiet, NULL)->name, catalog_built_in[i].name);
-		for (const struct catalog_section *section = catalog_built_in[i].sections; section->providers;
-			section++) {
-			struct config_report errors;
+		const struct catalog_source *file = settings_catalog_load(paths[i], &memory, quiet, NULL);
+		const struct catalog_section *indexed = catalog_built_in[i].sections;
 
-			config_report_init(&errors, &memory);
-			for (const struct catalog_row *row = section->rows; row->names; row++)
-				assert_non_null(catalog_parse(slice_of_string(row->yaml), &memory, &errors));
-		}
+		assert_string_equal(catalog_built_in[i].name, file->name);
+		for (const struct catalog_section *parsed = file->sections; parsed->providers; parsed++, indexed++)
+			assert_same_section(indexed, parsed, &memory);
+		assert_null(indexed->providers);
 	}
+	assert_null(catalog_built_in[COUNT(paths)].name);
 	config_memory_fini(&memory);
 }
 

@@ -43,6 +43,8 @@ PROCESS_STATE = {
     "store/disk_watch.c",
     # Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
     "proto/pii/pattern_sets.c",
+    # It indexes the embedded catalog once, before main(). After that, it is only read.
+    "route/providers/catalog/built_in.c",
     # It remembers how it has set up the process's allocator.
     "core/heap.c",
     # It counts the calls of functions such as memcpy(), which have no parameter for it.

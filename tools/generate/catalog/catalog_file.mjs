@@ -1,4 +1,4 @@
-// Writes the catalog's file format (docs/reference/providers.md), one row a line, as route/providers/catalog/embed.awk reads it.
+// Writes the catalog's file format (docs/reference/providers.md), one row a line, as route/providers/catalog/built_in.c reads it.
 
 function flow(value) {
   if (Array.isArray(value)) return `[${value.map(flow).join(", ")}]`;

@@ -136,11 +136,6 @@ static void print_unused(const struct text *unused, FILE *to)
 	fputs(unused->full ? "  and more\n" : "", to);
 }
 
-static bool has_row(struct slice yaml, const char *row)
-{
-	return memmem(yaml.data, yaml.size, row, strlen(row)) != NULL;
-}
-
 static void print_summary(const struct genai_conversion *conversion, FILE *to)
 {
 	const struct catalog_source *built_in = catalog_built_in_prices();
@@ -151,10 +146,10 @@ static void print_summary(const struct genai_conversion *conversion, FILE *to)
 			char start[512];
 
 			snprintf(start, sizeof(start), "{ names: \"%.*s", (int)strcspn(row->names, " "), row->names);
-			if (has_row(text_slice(&conversion->yaml), row->yaml))
+			if (slice_contains(text_slice(&conversion->yaml), row->yaml))
 				same++;
 			else
-				missing += !has_row(text_slice(&conversion->yaml), start);
+				missing += !slice_contains(text_slice(&conversion->yaml), slice_of_string(start));
 		}
 	}
 	fprintf(to, "took the prices of %u models at %u providers\n", conversion->model_count,

@@ -1,5 +1,5 @@
 # What the generated files lack or have wrong. The first row that states a field wins, and this file goes before them,
-# so narrow patterns stand above wide ones. Keep the layout: ../embed.awk reads it by its indentation.
+# so narrow patterns stand above wide ones. Keep the layout: ../built_in.c reads it by its indentation.
 # A price here also wins over `tollgate catalog update`, so one that is only missing belongs in gaps.yaml.
 # The sources are the vendors' documentation and SDKs; "reported" marks what only their users' bug reports tell.
 source: "tollgate"
