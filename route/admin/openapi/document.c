@@ -27,6 +27,15 @@
 
 enum { TEXT_BYTES = 1 << 20, MEMORY_BYTES = 32 << 20, OPERATIONS_MAX = 512, ROUTE_BYTES = 128 };
 
+static const unsigned char data_files[] = {
+#embed "data/clients.yaml" suffix(, )
+#embed "data/receipts.yaml" suffix(, )
+#embed "data/tenants.yaml" suffix(, )
+#embed "data/routing.yaml" suffix(, )
+#embed "data/operations.yaml" suffix(, )
+#embed "data/common.yaml" suffix(, )
+};
+
 struct operation {
 	const struct route *route;
 	struct slice method, path, tag;
@@ -325,7 +334,7 @@ char *openapi_document(route_rooms rooms)
 	text = text_over(config_alloc(&memory, TEXT_BYTES, 1), TEXT_BYTES);
 	list = config_alloc(&memory, 1, sizeof(*list));
 	if (!memory.failed) {
-		text_string(&text, openapi_data);
+		text_add(&text, slice_of(data_files, sizeof(data_files)));
 		notation_print_tables(&text);
 		notation.sections = config_parse(
 			&(struct config_source){.yaml = text_slice(&text), .verbatim = true}, &memory, &errors);

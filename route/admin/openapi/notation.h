@@ -19,9 +19,7 @@
 #include "core/text.h"
 #include "store/search/names.h"
 
-extern const char openapi_data[];
-
-/* Appends a section with the schemas of the settings, the receipt and the receipts' filters. */
+/* Appends a section with the schemas of the settings, the receipt, the receipts' filters and the error codes. */
 void notation_print_tables(struct text *yaml);
 
 struct notation {

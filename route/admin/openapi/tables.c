@@ -1,8 +1,10 @@
-/* The tables that read and print settings, receipts and filters, written in the notation of notation.h. */
+/* The tables that read and print settings, receipts and filters, and the error codes, written in the notation of
+ * notation.h. */
 #include "route/admin/openapi/notation.h"
 
 #include "core/schema_value.h"
 #include "route/admin/api/receipt_query.h"
+#include "route/admin/openapi/error_codes.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
@@ -213,6 +215,44 @@ static void print_query(const char *name, enum store_query_kind kind, struct tex
 	text_char(yaml, '}');
 }
 
+/* ---- error codes ---- */
+
+/* A link leads into the manual, so only its words stay. */
+static void print_without_links(struct slice markdown, struct text *yaml)
+{
+	while (markdown.size) {
+		text_add(yaml, slice_cut(&markdown, '['));
+		text_add(yaml, slice_cut(&markdown, ']'));
+		slice_cut(&markdown, ')');
+	}
+}
+
+/* One item of a list for each code that has advice, together with the codes after it that share that advice. */
+static void print_advice(const struct error_section *section, struct text *yaml)
+{
+	for (const struct error_code *code = section->codes, *end = code + section->code_count; code < end;) {
+		const struct error_code *first = code;
+
+		text_append(yaml, "\n        - `", first->code);
+		while (++code < end && !code->advice)
+			text_append(yaml, "`, `", code->code);
+		text_append(yaml, "` (", first->status, "): ");
+		print_without_links(slice_of_string(first->advice), yaml);
+	}
+}
+
+static void print_error_codes(struct text *yaml)
+{
+	begin_schema("ErrorCode", "", yaml);
+	for (const struct error_section *section = error_sections; section->heading; section++)
+		for (size_t i = 0; i < section->code_count; i++)
+			text_append(yaml,
+				i || section > error_sections ? " | =" : "\n      $is: =", section->codes[i].code);
+	text_literal(yaml, "\n      description: |");
+	for (const struct error_section *section = error_sections; section->heading; section++)
+		print_advice(section, yaml);
+}
+
 void notation_print_tables(struct text *yaml)
 {
 	text_literal(yaml, "Tables:\n  schemas:");
@@ -226,6 +266,7 @@ void notation_print_tables(struct text *yaml)
 				text_append(yaml, ", ", tables[i].name, use == USE_PATCH ? "Actions]}" : "Origin]}");
 		}
 	}
+	print_error_codes(yaml);
 	begin_schema("Role", "", yaml);
 	print_choice(admin_role_names, "", yaml);
 	begin_schema("Receipt", "", yaml);

@@ -1,8 +1,8 @@
 /* See authorities.h. The test docs/authorities compares its output with the source. */
 #include "tools/generate/reference/authorities.h"
 
+#include "route/admin/openapi/error_codes.h"
 #include "store/receipt.h"
-#include "tools/generate/reference/error_codes.h"
 
 static const char *const authority_names[] = {"nobody", "operator", "provider", "self-protection"};
 

@@ -2,7 +2,7 @@
 #include "store/receipt.h"
 #include "tools/generate/reference/authorities.h"
 #include "tools/generate/reference/configuration.h"
-#include "tools/generate/reference/error_codes.h"
+#include "tools/generate/reference/errors.h"
 #include "tools/generate/reference/known.h"
 #include "tools/generate/reference/routes.h"
 
@@ -27,7 +27,7 @@ int main(int argc, char **argv)
 	} else if (strcmp(name, "routes") == 0) {
 		routes_print(&page);
 	} else if (strcmp(name, "errors") == 0) {
-		error_codes_print(&page);
+		errors_print(&page);
 	} else if (strcmp(name, "known") == 0) {
 		known_print(&page);
 	} else if (strcmp(name, "authorities") == 0) {

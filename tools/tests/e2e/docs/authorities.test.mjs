@@ -1,15 +1,18 @@
-// Each error code and verdict says on whose authority it acts, in tools/generate/reference/.
+// Each error code and verdict says on whose authority it acts. The program `reference` prints those rows.
 import assert from "node:assert/strict";
 import { run } from "../support/harness.mjs";
-import { captures, errorCodes, source } from "./pages.mjs";
+import { captures, errorCodes, read, source } from "./pages.mjs";
 
 const AUTHORITIES = ["operator", "provider", "self-protection"];
+const TABLE = "route/admin/openapi/error_codes.c";
 
 async function open(build) {
   const { code, stdout, stderr } = await run(`${build}/reference`, ["authorities"]);
   assert.equal(code, 0, stderr);
   const rows = captures(stdout, /^(.+)$/gm).map((line) => line.split("\t"));
-  return { rows, text: source("route", "proto", "store", "tools/tollgate/editor"), close() {} };
+  // A code's own row must not count as a use of it.
+  const text = source("route", "proto", "store", "tools/tollgate/editor").replace(read(TABLE), "");
+  return { rows, text, close() {} };
 }
 
 function problemsOf({ rows, text }) {
@@ -40,6 +43,7 @@ const tests = {
       [replacing("error", "busy", "operator", ""), "error busy has no sentence"],
       [{ rows: [...rows, ["error", "gone", "operator", "It is so."]], text }, "error gone is not used"],
       [{ rows, text: text.replaceAll("VERDICT_SLOWER", "") }, "verdict slower is not used"],
+      [{ rows, text: text.replaceAll('SLICE("issuer_not_found")', "") }, "error issuer_not_found is not used"],
       [{ rows: [...rows, rows[0]], text }, `error ${rows[0][1]} has two rows`],
     ])
       assert.ok(problemsOf(planted).includes(problem), problem);
