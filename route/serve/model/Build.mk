@@ -5,6 +5,7 @@ obj-y += billing/price.o billing/savings.o billing/side_cost.o billing/side_mode
 obj-y += billing/sent_prompt.o billing/unaccounted.o billing/unfinished.o billing/service_tier.o
 obj-y += intake/endpoint.o intake/endpoint_schema.o intake/litellm.o intake/read.o intake/strict_format.o intake/user.o
 obj-y += routing/provider_objects.o routing/auto.o routing/choice.o routing/fitness.o routing/plan.o routing/plan_refusal.o routing/prompt_cache.o routing/sample.o
+obj-y += routing/count_estimate.o routing/fallbacks.o routing/stay.o routing/survey.o
 obj-y += routing/capacity.o queue/changes.o queue/limits.o queue/money.o queue/new_model.o queue/owner.o queue/wait.o
 obj-y += response/array.o response/client_stream.o response/headers.o response/interaction.o response/summary.o
 obj-y += billing/count_policy.o billing/count_query.o billing/prompt_count.o billing/prompt_miss.o billing/prompt_outline.o

@@ -23,9 +23,19 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 const struct model_settings *auto_model_with_fallbacks(const struct model_call *call, unsigned *at);
 /* False if the model has had its turn, or lacks a quality that the request has asked for. */
 bool auto_takes_fallback(const struct model_call *call, const struct model_settings *model);
-/* plan.c: appends the request's chain, or else the configured fallbacks, to a named model or to the ranked ones. */
-enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted);
 void auto_fill_receipt(struct model_call *call); /* call after the tried candidates are on the receipt */
+
+/* fallbacks.c */
+enum call_step plan_named(struct model_call *call, const struct plan_request *wanted); /* with its fallbacks */
+/* Appends the request's chain, or else the configured fallbacks, to a named model or to the ranked ones. */
+enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted);
+void plan_failover(struct model_call *call, const struct plan_request *wanted);
+
+/* stay.c */
+uint64_t stay_conversation_of(const struct model_call *call);
+bool stay_is_needed(const struct payload *payload);
+void stay_with_credential(struct model_call *call, const struct plan_request *wanted);
+bool stay_is_worth_awaiting(const struct plan_request *wanted, const struct deployment_option *option);
 
 /* plan_refusal.c */
 enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, struct slice param);
@@ -38,10 +48,11 @@ bool plan_takes_own_credential(struct model_call *call, const struct model_setti
 /* plan.c: a plan of one of the call's fit_options, by its state alone. It changes nothing of the call. */
 void plan_alone(struct model_call *call, const struct deployment_option *option, struct plan *plan);
 
-/* plan.c: answers a count of tokens that no provider makes. */
+/* count_estimate.c: answers a count of tokens that no provider makes. */
 enum call_step plan_estimate_count(struct model_call *call);
 
-/* plan.c. explain.c plans with the last two, which need the payload in the view. The plan may come out empty. */
+/* plan.c and survey.c. explain.c plans with the last two, which need the payload in the view. The plan may come out
+ * empty. */
 call_step_function step_plan, plan_survey;
 enum call_step plan_candidates(struct model_call *call);
 

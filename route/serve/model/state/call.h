@@ -9,7 +9,7 @@
 #include "route/content/stored/recording.h"
 #include "route/metering/money/budget_bound.h"
 
-/* What planning needs of a payload, found by one walk through all of it: plan.c. */
+/* What planning needs of a payload, found by one walk through all of it: survey.c. */
 struct survey {
 	struct slice reference; /* names data at a provider; NULL data: none, or there is only one workspace */
 	struct slice messages;  /* as written; NULL data: it has none */
