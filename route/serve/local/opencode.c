@@ -64,7 +64,9 @@ static bool is_offered(const struct request *request, const struct model_setting
 	       model_index_shows(request->snapshot->model_index, viewer, model);
 }
 
-/* The newest Opus is first, and then the newest Sonnet and GPT, as in the block for Claude Code. A date is no version.
+/*
+ * The newest Opus is first, and then the newest Sonnet and GPT. A date is no version. The test access/device_flow holds
+ * this order against the dashboard's for Claude Code, which is made in the browser.
  */
 static unsigned long rank_of(const struct model_settings *model)
 {

@@ -1,5 +1,6 @@
 // An agent's sign-in by the device flow, on one node and across three.
 import assert from "node:assert/strict";
+import { modelFor } from "../../../dashboard/src/lib/agents.ts";
 import { ownClock } from "../../faults/host.mjs";
 import { admin, receiptOf } from "../support/admin.mjs";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
@@ -254,6 +255,19 @@ const alone = {
       [{ context: 8000, output: 2000 }, { input: 0.5, output: 2 }, ["text"]],
     );
     assert.ok(models["claude-opus-4-5"].modalities.input.includes("image"));
+  },
+
+  async "opencode's default model is the one that the dashboard chooses for Claude Code"(world) {
+    const ids = [
+      ...["small", "gpt-oss-120b", "gpt-4.1", "gpt-5", "gpt-5.5", "claude-sonnet-4-5", "claude-sonnet-5"],
+      ...["claude-opus-4-20250514", "claude-opus-4-1-20250805", "claude-opus-4-5", "claude-opus-4-10"],
+    ];
+    for (; ids.length; ids.pop()) {
+      await world.configure({ models: ids.map((id) => ({ id, provider: "mock", upstream_model: "mock" })) });
+      const { secret } = await must(admin(world, "POST", "/admin/keys", { name: `of-${ids.length}-models` }));
+      const config = await must(ask(world, secret, "GET", "/v1/me/opencode"));
+      assert.equal(config.model, `tollgate/${modelFor("Claude Code", ids)}`);
+    }
   },
 
   async "a code ends after ten minutes, also one that was confirmed"({ build }) {
