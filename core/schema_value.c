@@ -1,6 +1,7 @@
 /* Single values of the schema walk. Numbers are exact: no floating point anywhere. */
 #include "core/schema_value.h"
 
+#include "core/decimal.h"
 #include "core/nearest.h"
 #include "core/redact.h"
 
@@ -42,56 +43,6 @@ int64_t schema_fetch(const struct schema_field *field, const void *place)
 		assert(field->size == 8);
 		return *(const int64_t *)place;
 	}
-}
-
-/* Digits and at most one point; digits beyond `digits` decimals must be zeros. */
-bool schema_decimal(struct slice text, unsigned digits, int64_t *value)
-{
-	bool negative = text.size && text.data[0] == '-', pointed = false, any = false;
-	unsigned decimals = 0;
-	int64_t sum = 0;
-	size_t i;
-
-	for (i = negative; i < text.size; i++) {
-		char c = text.data[i];
-
-		if (c == '.' && !pointed && any) {
-			pointed = true;
-			continue;
-		}
-		if (!isdigit((unsigned char)c))
-			return false;
-		any = true;
-		if (pointed && decimals == digits) {
-			if (c != '0')
-				return false;
-			continue;
-		}
-		decimals += pointed;
-		if (__builtin_mul_overflow(sum, 10, &sum) || __builtin_add_overflow(sum, c - '0', &sum))
-			return false;
-	}
-	for (; decimals < digits; decimals++)
-		if (__builtin_mul_overflow(sum, 10, &sum))
-			return false;
-	*value = negative ? -sum : sum;
-	return any && text.data[text.size - 1] != '.';
-}
-
-/* Prices are often written as 3e-05. */
-static bool read_with_exponent(struct slice text, unsigned digits, int64_t *value)
-{
-	enum { DIGITS_MAX = 36 };
-	struct slice power = text, mantissa = slice_cut(&power, memchr(text.data, 'E', text.size) ? 'E' : 'e');
-	int64_t exponent;
-
-	if (mantissa.size == text.size)
-		return schema_decimal(text, digits, value);
-	if (power.size > 1 && power.data[0] == '+' && power.data[1] != '-')
-		power = slice_after(power, 1);
-	if (!schema_decimal(power, 0, &exponent) || exponent < -(int64_t)digits || exponent > DIGITS_MAX)
-		return false;
-	return schema_decimal(mantissa, (unsigned)(digits + exponent), value);
 }
 
 static const void *row_at(const struct schema_field *field, size_t index)
@@ -238,7 +189,7 @@ static bool is_quoted_wrongly(const struct schema_field *field, const struct con
 	if (field->type == SCHEMA_BOOL)
 		return read_bool(node->text, &value);
 	return (field->type == SCHEMA_INTEGER || field->type == SCHEMA_DECIMAL) &&
-	       schema_decimal(node->text, field->digits, &value);
+	       decimal_read(node->text, field->digits, DECIMAL_PLAIN, &value);
 }
 
 void schema_refuse(
@@ -276,7 +227,7 @@ bool schema_accepts(const struct schema_field *field, struct slice text)
 
 static bool read_number(const struct schema_field *field, struct slice text, int64_t *value)
 {
-	if (!(field->type == SCHEMA_DECIMAL ? read_with_exponent : schema_decimal)(text, field->digits, value) ||
+	if (!decimal_read(text, field->digits, field->type == SCHEMA_DECIMAL ? DECIMAL_SCIENTIFIC : DECIMAL_PLAIN, value) ||
 		*value < field->min || *value > field->max)
 		return false;
 	if (field->type == SCHEMA_INTEGER && memchr(text.data, '.', text.size))

@@ -23,11 +23,7 @@ bool schema_accepts(const struct schema_field *field, struct slice text);
 void schema_store(const struct schema_field *field, void *place, int64_t value);
 int64_t schema_fetch(const struct schema_field *field, const void *place);
 
-/* An exact decimal without exponent, times 10^digits: "0.15" with 6 is 150000. False: no such number, too fine, or too
- * large. */
-bool schema_decimal(struct slice text, unsigned digits, int64_t *value);
-
-/* The other way, for values that are not negative: 3.5 for 3500000000 with nine digits. */
+/* The reverse of decimal_read(), for values that are not negative: 3.5 for 3500000000 with nine digits. */
 void schema_print_decimal(int64_t value, unsigned digits, char *buffer, size_t bytes);
 
 #endif

@@ -215,48 +215,6 @@ static void test_complaints(void **state)
 	}
 }
 
-static void test_decimals(void **state)
-{
-	static const struct {
-		const char *text;
-		unsigned digits;
-		bool good;
-		int64_t value;
-	} rows[] = {
-		{"0", 0, true, 0},
-		{"0.15", 6, true, 150000},
-		{"0.150000000", 6, true, 150000},
-		{"0.1500001", 6, false, 0},
-		{"3.50", 9, true, 3500000000},
-		{"9223372036.854775807", 9, true, INT64_MAX},
-		{"9223372036.854775808", 9, false, 0},
-		{"9223372036854775807", 0, true, INT64_MAX},
-		{"9223372036854775808", 0, false, 0},
-		{"-2.5", 1, true, -25},
-		{"", 0, false, 0},
-		{"-", 0, false, 0},
-		{".", 3, false, 0},
-		{".5", 3, false, 0},
-		{"5.", 3, false, 0},
-		{"1.2.3", 3, false, 0},
-		{"1e3", 3, false, 0},
-		{"+1", 3, false, 0},
-		{" 1", 3, false, 0},
-		{"1_000", 3, false, 0},
-		{"nan", 3, false, 0},
-	};
-	size_t i;
-
-	(void)state;
-	for (i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		int64_t value = 0;
-
-		assert_int_equal(schema_decimal(slice_of_string(rows[i].text), rows[i].digits, &value), rows[i].good);
-		if (rows[i].good)
-			assert_int_equal(value, rows[i].value);
-	}
-}
-
 static void test_rows(void **state)
 {
 	struct fixture fixture;
@@ -280,7 +238,6 @@ int main(void)
 		cmocka_unit_test(test_defaults),
 		cmocka_unit_test(test_given),
 		cmocka_unit_test(test_complaints),
-		cmocka_unit_test(test_decimals),
 		cmocka_unit_test(test_rows),
 	};
 

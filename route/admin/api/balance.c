@@ -4,8 +4,8 @@
  */
 #include "route/admin/api/admin.h"
 
+#include "core/decimal.h"
 #include "core/json_write.h"
-#include "core/schema_value.h"
 #include "route/metering/limits/cluster.h"
 #include "route/serve/request/authenticate.h"
 #include "route/settings/text.h"
@@ -15,7 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { USD_DIGITS = 9, ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
+enum { ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
 
 struct admin_post {
 	struct request *request;
@@ -99,7 +99,7 @@ static bool read_amount(struct request *request, int64_t *nusd)
 		text = json_string(json, value);
 	else if (type == JSON_INTEGER || type == JSON_NUMBER)
 		text = json_raw(json, value);
-	if (text.size && schema_decimal(text, USD_DIGITS, nusd) && *nusd > 0 && *nusd <= LEDGER_SUM_MAX_NUSD)
+	if (text.size && decimal_read(text, USD_DIGITS, DECIMAL_PLAIN, nusd) && *nusd > 0 && *nusd <= LEDGER_SUM_MAX_NUSD)
 		return true;
 	return request_refuse_invalid(request, SLICE("invalid_value"),
 		SLICE("'amount_usd' has to be a positive decimal without an exponent, of at most 9 places: 10 or "

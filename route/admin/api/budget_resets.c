@@ -6,8 +6,8 @@
 #include "route/admin/api/budgets.h"
 
 #include "route/serve/call/user.h"
+#include "core/decimal.h"
 #include "core/json_write.h"
-#include "core/schema_value.h"
 #include "route/metering/limits/reset.h"
 #include "route/metering/limits/unaccounted.h"
 #include "route/metering/limits/user.h"
@@ -19,7 +19,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { ROW_JSON_BYTES = 4096, MESSAGE_BYTES = 256, USD_DIGITS = 9 };
+enum { ROW_JSON_BYTES = 4096, MESSAGE_BYTES = 256 };
 
 #define CARRIED_NUSD_MAX INT64_C(1000000000000000000) /* the highest budget */
 
@@ -147,7 +147,8 @@ static bool read_names(struct reset *reset)
 static bool read_spent(struct reset *reset)
 {
 	return reset->operation != CARRY_SPEND ||
-	       (reset->spent && schema_decimal(slice_of_string(reset->spent), USD_DIGITS, &reset->spent_nusd) &&
+	       (reset->spent &&
+		       decimal_read(slice_of_string(reset->spent), USD_DIGITS, DECIMAL_PLAIN, &reset->spent_nusd) &&
 		       reset->spent_nusd >= 0 && reset->spent_nusd <= CARRIED_NUSD_MAX) ||
 	       refuse_field(reset->request,
 		       "'spent_usd' has to be a text with an amount from 0 to 1000000000, such as \"12.5\".",

@@ -1,7 +1,7 @@
 #include "route/admin/api/receipt_query.h"
 
 #include "core/clock.h"
-#include "core/schema_value.h"
+#include "core/decimal.h"
 #include "route/admin/api/rows.h"
 
 #include <stdckdint.h>
@@ -16,7 +16,7 @@ enum {
 	GROUPED = BREAKDOWN | LATENCY,
 	ALL = LIST | FOLLOW | HISTOGRAM | GROUPED,
 };
-enum { MESSAGE_BYTES = 1024, USD_DIGITS = 9 };
+enum { MESSAGE_BYTES = 1024 };
 
 static bool read_text(struct slice value, void *member)
 {
@@ -50,7 +50,7 @@ static bool read_number(struct slice value, void *member)
 
 static bool read_usd(struct slice value, void *member)
 {
-	return schema_decimal(value, USD_DIGITS, member) && *(int64_t *)member >= 0;
+	return decimal_read(value, USD_DIGITS, DECIMAL_PLAIN, member) && *(int64_t *)member >= 0;
 }
 
 static bool read_until(struct slice value, void *member)

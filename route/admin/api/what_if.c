@@ -2,7 +2,7 @@
 #include "route/admin/api/report.h"
 
 #include "core/clock.h"
-#include "core/schema_value.h"
+#include "core/decimal.h"
 #include "proto/llm/chat/chat.h"
 #include "route/admin/what_if/what_if.h"
 #include "route/control/tenancy/tenant_index.h"
@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, USD_DIGITS = 9 };
+enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
 #define SPAN_DEFAULT_NS (7 * 86400 * NS_PER_S)
 
 struct job {
@@ -29,8 +29,8 @@ static bool read_amount(const struct json_parser *json, json_ref budget, const c
 
 	*nusd = -1;
 	*known += value != JSON_NONE;
-	return !chat_given(json, value) || (schema_decimal(json_raw(json, value), USD_DIGITS, nusd) && *nusd >= 0 &&
-						   *nusd <= INT64_C(1000000000) * 1000000000);
+	return !chat_given(json, value) || (decimal_read(json_raw(json, value), USD_DIGITS, DECIMAL_PLAIN, nusd) &&
+						   *nusd >= 0 && *nusd <= INT64_C(1000000000) * 1000000000);
 }
 
 static bool read_budget(struct job *job, const struct json_parser *json, json_ref value)

@@ -2,38 +2,23 @@
 #include "route/routing/deployments/retry_after.h"
 
 #include "core/clock.h"
+#include "core/decimal.h"
 #include "core/text.h"
 #include "route/settings/text.h"
 
-static bool read_digits(struct slice *s, uint64_t *number)
+#include <ctype.h>
+
+/* Takes a number such as "7", "7." or "3.5" off the text. Its whole part is at most ten million. */
+static bool take_billionths(struct slice *s, int64_t *billionths)
 {
-	size_t digits = 0;
+	struct slice number = slice_of(s->data, 0);
+	unsigned points = 0;
 
-	*number = 0;
-	while (digits < s->size && s->data[digits] >= '0' && s->data[digits] <= '9') {
-		if (digits == 12)
-			return false;
-		*number = *number * 10 + (uint64_t)(s->data[digits++] - '0');
-	}
-	*s = slice_after(*s, digits);
-	return digits > 0;
-}
-
-/* "7", "3.5" as billionths. */
-static bool read_decimal(struct slice *s, uint64_t *billionths)
-{
-	uint64_t whole, place = NS_PER_S / 10;
-
-	if (!read_digits(s, &whole) || whole > 10000000)
-		return false;
-	*billionths = whole * NS_PER_S;
-	if (s->size == 0 || s->data[0] != '.')
-		return true;
-	for (*s = slice_after(*s, 1); s->size && s->data[0] >= '0' && s->data[0] <= '9'; *s = slice_after(*s, 1)) {
-		*billionths += (uint64_t)(s->data[0] - '0') * place;
-		place /= 10;
-	}
-	return true;
+	while (number.size < s->size && (s->data[number.size] == '.' || isdigit((unsigned char)s->data[number.size])))
+		points += s->data[number.size++] == '.';
+	*s = slice_after(*s, number.size);
+	number.size -= points == 1 && slice_ends_with(number, SLICE("."));
+	return decimal_read(number, 9, DECIMAL_CUT, billionths) && (uint64_t)*billionths / NS_PER_S <= 10000000;
 }
 
 /* What stands behind a number, taken off; 0: no unit. */
@@ -64,9 +49,10 @@ bool retry_after_duration(struct slice text, uint64_t *ns)
 
 	*ns = 0;
 	for (; text.size; parts++) {
-		uint64_t billionths, unit;
+		int64_t billionths;
+		uint64_t unit;
 
-		if (!read_decimal(&text, &billionths))
+		if (!take_billionths(&text, &billionths))
 			return false;
 		unit = text.size == 0 && parts == 0 ? NS_PER_S : read_unit(&text);
 		if (unit == 0)

@@ -1,7 +1,7 @@
 /* `tollgate runs`: agents' runs with what each cost, or the calls of one run on a time line. */
 #include "core/array.h"
 #include "core/clock.h"
-#include "core/schema_value.h"
+#include "core/decimal.h"
 #include "core/text.h"
 #include "core/trie.h"
 #include "route/settings/text.h"
@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { USD_DIGITS = 9, LINE_CELLS = 24, CELL_BYTES = 128, CALLS_MAX = 100000, RUN_ID_BYTES = 512, DAY_S = 86400 };
+enum { LINE_CELLS = 24, CELL_BYTES = 128, CALLS_MAX = 100000, RUN_ID_BYTES = 512, DAY_S = 86400 };
 
 static const struct table_column run_columns[] = {
 	{"RUN", "run", COLUMN_NAME, 40, 0},
@@ -144,7 +144,7 @@ static int64_t number_at(const struct client *client, json_ref receipt, const ch
 {
 	int64_t number;
 
-	return schema_decimal(client_text(client, receipt, path), digits, &number) ? number : 0;
+	return decimal_read(client_text(client, receipt, path), digits, DECIMAL_PLAIN, &number) ? number : 0;
 }
 
 static bool hold_call(struct runs *r, json_ref receipt)

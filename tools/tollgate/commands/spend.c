@@ -1,4 +1,5 @@
 /* `tollgate spend`: what was spent and saved, by workspace or another dimension, the dearest first; days by date. */
+#include "core/decimal.h"
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
@@ -7,7 +8,6 @@
 #include "tools/tollgate/cli/terminal.h"
 #include "tools/tollgate/commands/spend_list.h"
 #include "tools/tollgate/commands/spend_span.h"
-#include "tools/tollgate/reconcile/amount.h"
 
 enum { NAME_BYTES = 512 };
 
@@ -109,7 +109,7 @@ static int64_t total_of(const struct client *client, const char *path)
 	int64_t value;
 
 	if (strstr(path, "_usd"))
-		return amount_read(client_text(client, total, path), AMOUNT_DOLLARS, &value) ? value : 0;
+		return decimal_read(client_text(client, total, path), USD_DIGITS, DECIMAL_ROUNDED, &value) ? value : 0;
 	return figure != JSON_NONE && json_integer(client->parser, figure, &value) ? value : 0;
 }
 

@@ -1,8 +1,8 @@
 #include "tools/tollgate/reconcile/cells.h"
 
 #include "core/civil.h"
+#include "core/decimal.h"
 #include "core/text.h"
-#include "tools/tollgate/reconcile/amount.h"
 #include "tools/tollgate/reconcile/comparison.h"
 
 #include <ctype.h>
@@ -284,7 +284,7 @@ static bool read_number(struct slice number, struct slice exponent, char mark, i
 	if (number.size)
 		text_append(&digits, ".", number);
 	text_add(&digits, exponent);
-	return amount_read(text_slice(&digits), AMOUNT_DOLLARS, nusd);
+	return decimal_read(text_slice(&digits), USD_DIGITS, DECIMAL_ROUNDED, nusd);
 }
 
 struct readings cell_usd(struct slice cell)

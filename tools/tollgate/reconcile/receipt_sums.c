@@ -7,6 +7,7 @@
 
 #include "core/array.h"
 #include "core/clock.h"
+#include "core/decimal.h"
 #include "route/settings/text.h"
 
 #include <stdlib.h>
@@ -144,7 +145,7 @@ static bool read_line(struct summing *s)
 
 	if (json_try_parse(s->client->parser, slice_of(s->line, s->line_bytes)) < 0 ||
 		!read_time(field(s, "timestamp"), &wall_ns) ||
-		!amount_read(field(s, "cost.provider_cost_usd"), AMOUNT_DOLLARS, &nusd))
+		!decimal_read(field(s, "cost.provider_cost_usd"), USD_DIGITS, DECIMAL_ROUNDED, &nusd))
 		return client_fail(
 			s->client, "%.100s did not respond with receipts; is it a tollgate?", s->client->url);
 	s->line_bytes = 0;

@@ -1,6 +1,6 @@
 /* `tollgate reconcile`: the receipts beside OpenAI's or Anthropic's own reports, or beside any provider's bill. */
 #include "core/clock.h"
-#include "core/schema_value.h"
+#include "core/decimal.h"
 #include "route/settings/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/reconcile/bill.h"
@@ -54,7 +54,7 @@ static int read_options(const struct arguments *arguments, struct bill_layout *b
 	if (credential && (!*credential || strlen(credential) > BILL_NAME_BYTES))
 		return usage_error(
 			arguments, "--credential cannot be \"%.100s\" (expected a credential's name)", credential);
-	if (!schema_decimal(slice_of_string(tolerance ? tolerance : "1"), 4, &c->tolerance_ppm) ||
+	if (!decimal_read(slice_of_string(tolerance ? tolerance : "1"), 4, DECIMAL_PLAIN, &c->tolerance_ppm) ||
 		c->tolerance_ppm < 0 || c->tolerance_ppm > 1000000)
 		return usage_error(arguments,
 			"--tolerance-percent cannot be \"%s\" (expected a number from 0 to 100, with up to 4 decimals)",

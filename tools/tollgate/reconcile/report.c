@@ -2,6 +2,7 @@
 #include "tools/tollgate/reconcile/report.h"
 
 #include "core/clock.h"
+#include "core/decimal.h"
 #include "core/text.h"
 #include "route/settings/text.h"
 #include "tools/tollgate/reconcile/report_request.h"
@@ -95,7 +96,7 @@ static bool read_cost(const struct reading *r, json_ref result, struct day *day)
 		if (amount == JSON_NONE || json_is(r->client->parser, amount, JSON_OBJECT))
 			return true;
 	}
-	if (!amount_read(client_text(r->client, result, form->amount), form->unit, &nusd))
+	if (!decimal_read(client_text(r->client, result, form->amount), form->unit, DECIMAL_ROUNDED, &nusd))
 		return refuse(
 			r, form->amount, form->unit == AMOUNT_CENTS ? "a number of cents" : "a number of dollars");
 	if (client_find(r->client, result, form->currency) != JSON_NONE &&

@@ -2,9 +2,10 @@
 #ifndef TOOLS_TOLLGATE_RECONCILE_REPORT_FORMS_H
 #define TOOLS_TOLLGATE_RECONCILE_REPORT_FORMS_H
 
-#include "tools/tollgate/reconcile/amount.h"
+#include "core/decimal.h"
 #include "tools/tollgate/reconcile/comparison.h"
 
+enum amount_unit { AMOUNT_CENTS = USD_DIGITS - 2, AMOUNT_DOLLARS = USD_DIGITS }; /* the digits for nano-USD */
 enum report_kind { REPORT_USAGE, REPORT_COST, REPORT_KINDS };
 
 struct report_form {

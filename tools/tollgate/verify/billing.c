@@ -1,6 +1,7 @@
 /* The checks usage and price. They make no call of their own, and judge each call of the other checks. */
-#include "core/schema_value.h"
 #include "tools/tollgate/verify/verify.h"
+
+#include "core/decimal.h"
 
 #include <sys/param.h>
 #include <unistd.h>
@@ -11,7 +12,7 @@ int64_t verify_nusd(const struct client *client, json_ref object, const char *pa
 {
 	int64_t nusd;
 
-	return schema_decimal(verify_text(client, object, path), 9, &nusd) ? nusd : 0;
+	return decimal_read(verify_text(client, object, path), USD_DIGITS, DECIMAL_PLAIN, &nusd) ? nusd : 0;
 }
 
 bool verify_read_budget(struct verification *v)

@@ -1,5 +1,5 @@
 /* `tollgate verify`: its options, and a run from the key to the report. */
-#include "core/schema_value.h"
+#include "core/decimal.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/verify/verify.h"
 
@@ -18,7 +18,7 @@ static int64_t max_nusd_of(const struct arguments *arguments)
 {
 	int64_t nusd;
 
-	return schema_decimal(slice_of_string(max_usd_of(arguments)), 9, &nusd) ? nusd : 0;
+	return decimal_read(slice_of_string(max_usd_of(arguments)), USD_DIGITS, DECIMAL_PLAIN, &nusd) ? nusd : 0;
 }
 
 static int check_options(const struct arguments *arguments)
