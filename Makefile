@@ -258,7 +258,7 @@ all_objs := $(sort $(objs) $(extra_objs) $(sim_objs) $(instructions_objs) $(coun
 # each source by itself, as a build with link-time optimisation does.
 UNITY ?= $(if $(CONFIG_LTO)$(PROFILE_COUNTS),n,y)
 # These have flags of their own, or are replaced or named in the link of another program.
-ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semantic/product.o route/admin/openapi/data.o \
+ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semantic/product.o \
 	tools/tollgate/commands/features.o tools/tollgate/commands/version.o core/version.o) $(filter $(objs),$(extra_objs) $(sim_objs))
 # These call what the simulation has no twin of, so it must not get them along with their neighbours.
 ungrouped += $(addprefix $B/,core/ring/% store/disk_watch.o store/succession.o route/gateway/handover.o)

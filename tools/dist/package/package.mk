@@ -20,7 +20,7 @@ components = tools/dist/package/components.py --deps $(DEPS) --linkage $(1:deb=s
 	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder) \
 	$(if $(ipsec_mb_library),--ipsec-mb) $(SYSROOT:%=--sysroot %)
 
-$B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
+$B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(wildcard route/providers/catalog/data/*.yaml) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
 		tools/dashboard/package-lock.json $(auto_conf) $(ggml_object)
 	$(call say,SBOM,$@) mkdir -p $(@D)
 	$(Q)$(call components,$*) >$(@:.o=.c)
