@@ -34,6 +34,11 @@ export async function withRecordedCluster(build, release, { time, isNew = false 
         for (let i = 0; i < 3; i++) await cluster.add();
         caller.env.MOCK_URL = cluster.mock.base;
         cluster.caller = Object.assign(caller, { base: cluster.nodes[1].base, mock: cluster.mock });
+        caller.crash = async () => {
+          await cluster.nodes[1].kill();
+          await cluster.nodes[1].start();
+          await cluster.joined();
+        };
         if (!isNew) await tar("-xzf", recorded(release, "cluster.tar.gz"), "-C", cluster.folder);
         cluster.seeds = cluster.nodes.map(({ address }) => address);
         for (const node of cluster.nodes) await node.start(); // the home first, or the others might replace it

@@ -1,5 +1,6 @@
 // The servers that the stores name besides the provider simulator, from release 0.2.0 on: a provider of batches, an MCP server, an HTTP API,
 // a provider whose responses are cached, an issuer, a receipt sink and a billing system.
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
@@ -35,6 +36,18 @@ function loadProvider(provider, file) {
   for (const [id, one] of batches) provider.batches.set(id, one);
 }
 
+// Resolves with the secret that the device flow gives an agent of the person with this token.
+export async function signInAgent(world, key, team) {
+  const headers = { "content-type": "application/x-www-form-urlencoded" };
+  const oauth = async (rest, fields) =>
+    (await ask(world, { target: `/oauth/${rest}`, headers, body: `${new URLSearchParams(fields)}` })).body;
+  const { user_code, device_code } = await oauth("device_authorization", { surface: "claude_code" });
+  await ask(world, { target: `/v1/me/device-codes/${user_code}`, key, body: { team } });
+  const granted = await oauth("token", { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code });
+  assert.ok(granted.access_token, JSON.stringify(granted));
+  return granted.access_token;
+}
+
 // Questions that need more than one request, or whose answer has to show that something is absent.
 const stepsOf = (world, peers) => ({
   // The sink gets receipts in order, so all stored ones come before that of a new call.
@@ -56,6 +69,12 @@ const stepsOf = (world, peers) => ({
   async "the names that a report shows"({ key }) {
     const { data } = (await ask(world, { target: "/admin/spend?by=user", key })).body;
     return { names: Object.fromEntries(data.map(({ user, user_name }) => [user, user_name ?? null])) };
+  },
+
+  async "an agent signs in again"({ key, team, earlier }) {
+    const statusOf = async (secret) => (await ask(world, { target: "/v1/me", key: secret })).status;
+    const later = await signInAgent(world, key, team);
+    return { earlier: await statusOf(earlier), later: await statusOf(later) };
   },
 
   // The gateway asks for a top-up after a call.

@@ -3,7 +3,8 @@
 //
 // usage: tools/tests/node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT stores|backups|cluster|surface|settings
 // CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), 0.1.1 is f2725b7e (schema 10), 0.2.0 is 5ba87eb5 (schema 11),
-// 0.3.0 is 94c635e4 (schema 12), 0.4.0 is f8b0e975, 0.5.0 is 64aa82a1 and 0.6.0 is 3789d595 (all schema 13).
+// 0.3.0 is 94c635e4 (schema 12), 0.4.0 is f8b0e975, 0.5.0 is 64aa82a1, 0.6.0 is 3789d595 (all three schema 13),
+// and 0.7.0 is 03c2eab8 (schema 14).
 // Release 0.1.0 had no backups and no clusters. Only the latest release's surface and settings are kept.
 // The backups are of the store every-row, so record them after it.
 //

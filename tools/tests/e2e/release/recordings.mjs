@@ -62,6 +62,7 @@ export const RELEASES = {
   "0.4.0": { stores: ["every-row"], backups: BACKUP_STATES, cluster: true, itemizes: true },
   "0.5.0": { stores: ["every-row"], backups: BACKUP_STATES, cluster: true, itemizes: true },
   "0.6.0": { stores: ["every-row"], backups: BACKUP_STATES, cluster: true, itemizes: true },
+  "0.7.0": { stores: ["every-row"], backups: BACKUP_STATES, cluster: true, itemizes: true },
 };
 export const LATEST = Object.keys(RELEASES).at(-1);
 

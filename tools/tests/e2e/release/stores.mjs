@@ -37,8 +37,12 @@ export async function openStore(build, archive) {
     base: `http://127.0.0.1:${port}`,
     setClock: (time) => clock.set(Math.round((Date.parse(time) - Date.now()) / 1000)),
     async start(time) {
-      world.setClock(time);
+      if (time) world.setClock(time);
       world.gateway = await startGateway(build, { dataDir: folder, config: world.config, env });
+    },
+    async crash() {
+      await world.gateway.kill();
+      await world.start();
     },
     async command(...words) {
       const { code, stdout, stderr } = await run(`${build}/tollgate`, [...words, "-d", data], clock.env);
@@ -67,7 +71,7 @@ function parse(text, type) {
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line));
-  return /json/.test(type) ? JSON.parse(text) : text;
+  return text && /json/.test(type) ? JSON.parse(text) : text;
 }
 
 // A question is a request, and in `only` the dotted paths of the parts of its answer that do not change from run to run.

@@ -4,12 +4,14 @@ import fs from "node:fs";
 import path from "node:path";
 import { SignJWT } from "jose";
 import { makeKey } from "../../support/issuers.mjs";
+import { SCIM_TOKEN } from "../../support/scim.mjs";
 import { ASKED_AT } from "../stores.mjs";
 import { isAtLeast, output } from "./arguments.mjs";
 import { admin } from "./requests.mjs";
 
 const add = (list, value) => ({ op: "add", path: [list], value });
-const set = (name, value) => ({ op: "set", path: [name], value });
+const set = (name, value) => ({ op: "set", path: name.split("."), value });
+const remove = (name) => ({ op: "remove", path: name.split(".") });
 
 async function changeConfiguration(world, changes) {
   await admin(world, "PATCH", "config", { version: (await admin(world, "GET", "config")).version, changes });
@@ -24,6 +26,11 @@ export async function addPeersToConfiguration(world, ownSections = []) {
   const people = isAtLeast("0.3.0") ? { name_claim: "name", keys: [{ ...rule, personal_keys: 2 }] } : { keys: [rule] };
   if (isAtLeast("0.5.0"))
     people.keys.push({ claim: "groups", value: "fellows", team: "fellows", workspace: "campus", personal_keys: 1 });
+  if (isAtLeast("0.7.0"))
+    Object.assign(people, {
+      roles: [{ claim: "groups", value: "platform", role: "admin" }],
+      scim: { token: SCIM_TOKEN },
+    });
   await changeConfiguration(world, [
     add("providers", {
       name: "openai",
@@ -66,12 +73,78 @@ export async function addPeersToConfiguration(world, ownSections = []) {
           set("workspaces", [{ id: "archive", retention: LONG_RETENTION }]),
         ]
       : []),
+    ...(isAtLeast("0.7.0")
+      ? [
+          add("models", {
+            id: "own/stalling",
+            provider: "mock",
+            upstream_model: "mock-stall-head",
+            hosted: true,
+            quality: 0,
+            price,
+          }),
+        ]
+      : []),
     set("webhooks", { allow: ["127.0.0.1"] }),
     ...ownSections,
     set("identity", { issuers: [{ issuer: url, audience: "tollgate", ...people }] }),
   ]);
   // From here on, only the store knows of the long retention.
   if (isAtLeast("0.5.0")) await changeConfiguration(world, [set("workspaces", [{ id: "archive" }])]);
+  if (isAtLeast("0.7.0")) {
+    await declareStoredTeam(world);
+    await admin(world, "PATCH", "routing", { retries: { max_attempts: 3 } });
+    await changeConfiguration(world, [...WRITTEN_DEFAULTS, ...oldSpellings(url)]);
+  }
+}
+
+// The team's budget carries over. Its limit does not, and only the store knows that the file once wrote one.
+async function declareStoredTeam(world) {
+  await admin(world, "POST", "teams", { id: "declared", budget: { monthly_usd: 40 }, limits: { rpm: 9 } });
+  await changeConfiguration(world, [set("teams", [{ id: "declared", limits: { rpm: 5 } }])]);
+  await changeConfiguration(world, [set("teams", [{ id: "declared" }])]);
+}
+
+// Each of these numbers is its setting's default in 0.7.0, and yet means something else there than no number does.
+const WRITTEN_DEFAULTS = [
+  set("http.body_timeout_ms", 30000),
+  set("routing.breaker.consecutive_failures", 5),
+  add("providers", {
+    name: "timed",
+    kind: "openai_compatible",
+    base_url: "${MOCK_URL}/v1",
+    timeouts: { connect_ms: 2000, first_token_ms: 60000, idle_ms: 60000, total_ms: 600000 },
+  }),
+];
+
+// Besides `webhooks`, these are what the files of later releases must not have, and a stored configuration may.
+const oldSpellings = (url) => [
+  set("projects", [
+    {
+      id: "spelled",
+      kind: "mcp",
+      servers: [{ name: "wiki", url: `${url}/accounts`, identity: { source: "user_oauth", callback: "own" } }],
+    },
+    {
+      id: "reserving",
+      endpoints: [
+        {
+          slug: "short",
+          model: "test/mock",
+          budget: { monthly_usd: 5, reserve_output_tokens: 1024, reserve_output_set: true },
+        },
+      ],
+    },
+  ]),
+];
+
+// A gateway's file has to suit later releases too, so only its history keeps the old spellings.
+async function leaveOldSpellings(world) {
+  await changeConfiguration(world, [set("telemetry.otlp_header", "X-Receiver: recorded")]);
+  await changeConfiguration(world, [
+    ...["telemetry", "projects", "webhooks"].map(remove),
+    set("private_networks", { allow: ["127.0.0.1"] }),
+  ]);
 }
 
 // The release's editor adds the peers to the file, which leaves an encrypted secret in it, and a history.
@@ -79,6 +152,7 @@ export async function writeConfiguration(world) {
   await addPeersToConfiguration(world, [
     set("receipt_sinks", { archive: { url: `${world.peers.url}/sink`, interval_ms: 10 } }),
   ]);
+  if (isAtLeast("0.7.0")) await leaveOldSpellings(world);
   world.config = fs.readFileSync(world.gateway.file, "utf8");
   assert.match(world.config, /encrypted:/);
   fs.writeFileSync(path.join(output, "tollgate.yaml"), world.config);

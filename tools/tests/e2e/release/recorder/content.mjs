@@ -56,3 +56,15 @@ export async function writeContent(world) {
     { ...turn, only: ["upstream.messages"] },
   ];
 }
+
+// From release 0.7.0 on, the store counts a response that was continued apart from one that was not.
+export async function writeContinued(world) {
+  const turn = (input, previous_response_id) => ({
+    target: "/v1/responses",
+    key: "demo-key",
+    body: { model: "test/mock", input, previous_response_id },
+  });
+  const first = (await send(world, turn("One."))).body;
+  const second = (await send(world, turn("Two.", first.id))).body;
+  return [{ ...turn("Three.", second.id), only: ["upstream.messages"] }];
+}

@@ -3,13 +3,21 @@ import { addPeers } from "../peers.mjs";
 import { ask } from "../stores.mjs";
 import { isAtLeast } from "./arguments.mjs";
 import { writeConfiguration, writeIssuer } from "./configuration.mjs";
-import { writeContent, writeKept } from "./content.mjs";
-import { writeBatches, writeBudgets, writePeak, writeTopUps, writeUnaccounted } from "./money.mjs";
-import { writeAccount, writeNamed, writePeopleKey, writePersonalKeys } from "./people.mjs";
-import { writeProjects } from "./projects.mjs";
-import { writeCrash, writeExpired, writeNewFields, writeReceipts } from "./receipts.mjs";
+import { writeContent, writeContinued, writeKept } from "./content.mjs";
+import { writeBatches, writeBudgets, writeCrashedBalance, writePeak, writeTopUps, writeUnaccounted } from "./money.mjs";
+import {
+  writeAccount,
+  writeAgentKey,
+  writeMaker,
+  writeNamed,
+  writePeopleKey,
+  writePersonalKeys,
+  writeScimUsers,
+} from "./people.mjs";
+import { writeProjects, writeShares } from "./projects.mjs";
+import { writeCrash, writeExpired, writeMoneyWait, writeNewFields, writeReceipts } from "./receipts.mjs";
 import { admin, call, send, served } from "./requests.mjs";
-import { makeWorkspace, writeBounds, writeOwners, writeSettings, writeTeam } from "./tenants.mjs";
+import { makeWorkspace, writeBounds, writeOwners, writePolicies, writeSettings, writeTeam } from "./tenants.mjs";
 
 export async function writeEverything(world, writeMore = () => []) {
   const expired = await writeExpired(world),
@@ -97,7 +105,7 @@ export async function writeWithPeers(world, writeMore = () => []) {
 // What the releases from 0.3.0 on also keep, in a gateway's store and in a cluster's records alike.
 export const writeForPeople = async (world, token) => [
   ...(await writeBounds(world)),
-  ...(await writeUnaccounted(world)),
+  ...(await (isAtLeast("0.7.0") ? writeCrashedBalance : writeUnaccounted)(world)),
   ...(await writePersonalKeys(world, token)),
   ...(await writeAccount(world, token)),
   ...(await writeTopUps(world)),
@@ -106,10 +114,24 @@ export const writeForPeople = async (world, token) => [
     ? [{ target: "/admin/workspaces/archive" }, ...(await writePeopleKey(world)), ...(await writeNamed(world))]
     : []),
   ...(isAtLeast("0.6.0") ? await writeOwners(world) : []),
+  ...(isAtLeast("0.7.0")
+    ? [
+        { target: "/admin/teams/declared" },
+        ...(await writePolicies(world)),
+        ...(await writeShares(world)),
+        ...(await writeAgentKey(world)),
+        ...(await writeMaker(world)),
+        ...(await writeScimUsers(world)),
+      ]
+    : []),
 ];
 
 export const writeWithPeople = (world) =>
   writeWithPeers(world, async (token) => {
     if (isAtLeast("0.5.0")) await writePeak(world);
-    return [...(await writeNewFields(world)), ...(await writeForPeople(world, token))];
+    return [
+      ...(await writeNewFields(world)),
+      ...(isAtLeast("0.7.0") ? [...(await writeMoneyWait(world)), ...(await writeContinued(world))] : []),
+      ...(await writeForPeople(world, token)),
+    ];
   });

@@ -1,5 +1,6 @@
 // The form in which a recording is kept: archives of stores, and lines of questions and answers.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import path from "node:path";
 import { run } from "../../support/harness.mjs";
 import { tar } from "../stores.mjs";
@@ -11,12 +12,24 @@ export function lineOf(question, answer) {
   return `${JSON.stringify({ question, answer })}\n`;
 }
 
+const BOOT_AT_BYTE = 16; // see store/interim.c
+
+// A start trusts interim receipts more if the machine has not restarted since. The tests come after a restart, so the
+// release has to be asked as after one too.
+function forgetBoot(file) {
+  const descriptor = fs.openSync(file, "r+");
+  fs.writeSync(descriptor, Buffer.alloc(8), { position: BOOT_AT_BYTE });
+  fs.closeSync(descriptor);
+}
+
+const MOSTLY_ZEROS = /(journal-\d+|interim-\d+|reservations|runs)$/;
+
 export async function pack(archive, folder, stores) {
   for (const store of stores)
-    for (const file of fs
-      .readdirSync(path.join(folder, store), { recursive: true })
-      .filter((one) => /(journal-\d+|reservations|runs)$/.test(one)))
-      // mostly zeros
-      assert.equal((await run("fallocate", ["--dig-holes", path.join(folder, store, file)])).code, 0);
+    for (const name of fs.readdirSync(path.join(folder, store), { recursive: true })) {
+      const file = path.join(folder, store, name);
+      if (/interim-\d+$/.test(name)) forgetBoot(file);
+      if (MOSTLY_ZEROS.test(name)) assert.equal((await run("fallocate", ["--dig-holes", file])).code, 0);
+    }
   await tar("--sparse", "--numeric-owner", "--owner=0", "--group=0", "-czf", archive, "-C", folder, ...stores);
 }

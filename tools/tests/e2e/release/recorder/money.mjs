@@ -4,6 +4,7 @@ import { chat, eventually } from "../../support/harness.mjs";
 import { saveProvider } from "../peers.mjs";
 import { ask } from "../stores.mjs";
 import { output } from "./arguments.mjs";
+import { beginStalled } from "./receipts.mjs";
 import { FORM, admin, call, form, refused, send } from "./requests.mjs";
 
 export async function writeBudgets(world) {
@@ -86,6 +87,27 @@ export async function writeUnaccounted(world) {
     { target: "/admin/workspaces/prepaid/balance" },
     { target: "/admin/audit?action=budget.release" },
   ];
+}
+
+// From release 0.7.0 on, only a crash leaves unaccounted money. A balance's is released after the first, and stays after the second.
+export async function writeCrashedBalance(world) {
+  await admin(world, "POST", "workspaces", { id: "prepaid" });
+  await admin(world, "POST", "workspaces/prepaid/deposits", { amount_usd: 1 });
+  const { secret } = await admin(world, "POST", "keys", { name: "interrupted", workspace: "prepaid" });
+  const crashDuringCall = async (max_tokens) => {
+    await eventually(async () => (await ask(world, call(secret, "own/unmetered"))).status === 200, "the key is served");
+    const { cut } = await beginStalled(world, call(secret, "own/stalling", { max_tokens }));
+    await world.crash();
+    await cut;
+    const isHeld = async () => (await admin(world, "GET", "workspaces/prepaid/balance")).unaccounted_usd > 0;
+    await eventually(isHeld, "the money is held", 60000);
+  };
+  await crashDuringCall(1000);
+  await admin(world, "POST", "budgets/release", { scope: "balance", id: "prepaid" });
+  await crashDuringCall(500);
+  return ["workspaces/prepaid/balance", "audit?action=budget.release", "receipts?error_code=interrupted"].map(
+    (rest) => ({ target: `/admin/${rest}` }),
+  );
 }
 
 // One top-up is credited, and the next has no verdict.

@@ -1,6 +1,7 @@
 // Writes what people have who sign in: their keys, their accounts and their names.
 import assert from "node:assert/strict";
-import { ACCOUNT_TOKEN } from "../peers.mjs";
+import { SCIM_TOKEN, entraUser, patchOf } from "../../support/scim.mjs";
+import { ACCOUNT_TOKEN, signInAgent } from "../peers.mjs";
 import { toolCall } from "./projects.mjs";
 import { admin, call, refused, send, served } from "./requests.mjs";
 
@@ -80,4 +81,50 @@ export async function writeNamed(world) {
     questions.push({ step: "the names that a report shows", key: lead.secret });
   }
   return questions;
+}
+
+// From release 0.7.0 on: the key of an agent's sign-in, for a team that its person chose. Only such a key gives way to the next.
+export async function writeAgentKey(world) {
+  const token = await world.peers.tokenOf({ sub: "hal", name: "Hal Ashby", groups: ["staff", "fellows"] });
+  await send(world, { target: "/v1/me/keys", key: token, body: { name: "by hand" } }); // they may have two
+  const secret = await signInAgent(world, token, "fellows");
+  return [
+    { ...refused(call(secret)), isMistake: true }, // the chosen team requires a run
+    { step: "an agent signs in again", key: token, team: "fellows", earlier: secret },
+  ];
+}
+
+// From release 0.7.0 on: a key whose maker was an admin who had signed in, and the record of an offboarding.
+export async function writeMaker(world) {
+  const key = await world.peers.tokenOf({ sub: "ivy", name: "Ivy Lee", groups: ["platform"] });
+  await send(world, { target: "/admin/keys", key, body: { name: "made-by-ivy", workspace: "archive" } });
+  await admin(world, "POST", "keys", { name: "leaving", workspace: "firm", user: "ned" });
+  await admin(world, "POST", "people/ned/offboard?workspace=firm", {});
+  return ["people?workspace=archive", "audit?action=person.offboard"].map((rest) => ({ target: `/admin/${rest}` }));
+}
+
+// From release 0.7.0 on: SCIM's users, of whom one is renamed, one inactive and one deleted. The inactive one owns a key.
+export async function writeScimUsers(world) {
+  const scim = (method, rest, body) => ({ method, target: `/scim/v2/Users${rest}`, key: SCIM_TOKEN, body });
+  const change = ({ id }, value) => scim("PATCH", `/${id}`, patchOf({ op: "replace", value }));
+  const create = async (name) => (await send(world, scim("POST", "", entraUser(name, `id-of-${name}`)))).body;
+  const callAs = async (sub) => call(await world.peers.tokenOf({ sub, groups: ["staff"] }));
+  const [renamed, inactive, deleted] = [await create("kim"), await create("lee"), await create("max")];
+  const owned = call((await admin(world, "POST", "keys", { name: "of-lee", user: "lee" })).secret);
+  await send(world, change(renamed, { userName: "kimberly" }));
+  await send(world, change(inactive, { active: false }));
+  await send(world, scim("DELETE", `/${deleted.id}`));
+  return [
+    { target: "/admin/audit?action=scim_user.deactivate" },
+    { ...scim("GET", `/${renamed.id}`), only: ["body.userName", "body.externalId", "body.name", "body.emails"] },
+    { ...scim("GET", ""), only: ["body.totalResults"] },
+    served(await callAs("kimberly")),
+    refused(await callAs("lee")),
+    refused(await callAs("max")),
+    refused(owned),
+    { ...change(inactive, { active: true }), only: ["body.active"] },
+    served(owned),
+    { ...change(renamed, { active: false }), only: ["body.active"] },
+    refused(await callAs("kim")),
+  ];
 }

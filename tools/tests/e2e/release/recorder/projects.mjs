@@ -31,3 +31,22 @@ export async function writeProjects(world) {
   for (const request of calls) await send(world, request);
   return calls;
 }
+
+// From release 0.7.0 on: an endpoint whose rule takes a share of a team's callers, and a server with `callback`.
+export async function writeShares(world) {
+  const rules = [{ when: { percent: 100, team: "legal" }, use: { model: "listed" } }];
+  await admin(world, "PUT", "projects/trial", {
+    workspace: "firm",
+    endpoints: [{ slug: "try", model: "test/mock", rules, budget: { monthly_usd: 5, reserve_output_tokens: 1024 } }],
+  });
+  await admin(world, "PUT", "projects/called-back", {
+    kind: "mcp",
+    servers: [
+      { name: "wiki", url: `${world.peers.url}/accounts`, identity: { source: "user_oauth", callback: "own" } },
+    ],
+  });
+  return [
+    { target: "/admin/projects/trial" },
+    { target: "/admin/projects/called-back", only: ["body.servers.0.identity.source"] },
+  ];
+}

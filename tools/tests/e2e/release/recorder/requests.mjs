@@ -20,7 +20,8 @@ export async function send(world, request, status) {
   return answer;
 }
 
-export const admin = async (world, method, rest, body) => (await send(world, { method, target: `/admin/${rest}`, body })).body;
+export const admin = async (world, method, rest, body) =>
+  (await send(world, { method, target: `/admin/${rest}`, body })).body;
 
 export const FORM = { "content-type": "multipart/form-data; boundary=form" };
 export const form = (...parts) =>

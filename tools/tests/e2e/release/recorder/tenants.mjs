@@ -130,3 +130,42 @@ export async function writeOwners(world) {
     refused(call(revoked.secret)),
   ];
 }
+
+// From release 0.7.0 on: a team's policy, people's budgets by model, what they do not inherit, and what returns after `until`.
+export async function writePolicies(world) {
+  const models = (monthly_usd) => [{ match: "test/*", monthly_usd }];
+  await admin(world, "POST", "workspaces", {
+    id: "firm",
+    users: { from_body: true, budget: { daily_usd: 2, models: models(1) }, limits: { rpm: 100 } },
+  });
+  await admin(world, "POST", "teams", {
+    id: "legal",
+    workspace: "firm",
+    tags: { cost_center: "4200" },
+    guardrails: { deny_patterns: ["privileged"] },
+    routing: { blocked_models: ["test/best"] },
+    agents: { claude_code: { model: "test/mock" } },
+    users: { budget: { monthly_usd: 3, models: models(2), unlimited: ["daily_usd"] }, limits: { unlimited: ["rpm"] } },
+  });
+  const { id, secret: key } = await admin(world, "POST", "keys", {
+    name: "counsel",
+    workspace: "firm",
+    team: "legal",
+    retention: { kept_bytes: 1000000 },
+    budget: { monthly_usd: 5, reserve_output_tokens: 1024 },
+  });
+  await admin(world, "PATCH", "people/ida?workspace=firm", { budget: { models: models(0) } });
+  await admin(world, "PATCH", "people/jo?team=legal", { budget: { models: models(3), unlimited: ["monthly_usd"] } });
+  await admin(world, "PATCH", "people/jo?team=legal", { budget: { models: models(4) }, until: "2026-12-20T00:00:00Z" });
+  const as = (user) => call(key, "test/mock", { user });
+  await send(world, as("jo"));
+  return [
+    ...["workspaces/firm", "teams/legal", `keys/${id}`, "people/ida?workspace=firm", "people/jo?team=legal"].map(
+      (rest) => ({ target: `/admin/${rest}` }),
+    ),
+    served(as("jo")),
+    refused(as("ida")),
+    refused(call(key, "test/best")),
+    refused(call(key, "test/mock", { messages: [{ role: "user", content: "It is privileged." }] })),
+  ];
+}
