@@ -17,6 +17,7 @@
 
 #include "core/clock.h"
 #include "core/tests/emulator.h"
+#include "store/spend.h"
 #include "store/store_internal.h"
 #include "store/tests/receipts.h"
 #include "store/tests/store_world.h"
@@ -437,6 +438,54 @@ static void books_a_receipt_that_waited_for_the_journal_as_it_is(void **state)
 	remove_tree(world.dir);
 }
 
+/* Releases up to 0.6.0 stored such receipts, and counted each for all its values. */
+static void adds_up_a_statement_of_calls_with_several_values_of_a_tag(void **state)
+{
+	static const char *const values[] = {"a", "b", "c"};
+	struct spend_export export = {.is_statement = true, .is_of_month = true, .tag = SLICE("centre")};
+	struct store_query query = {.kind = STORE_QUERY_SPEND,
+		.format = STORE_FORMAT_JSONL,
+		.dimension = COUNTER_TAG,
+		.from_day = TEST_FIRST_S / 86400,
+		.to_day = TEST_FIRST_S / 86400 + 30,
+		.limit = 100,
+		.spend_export = &export};
+	struct world world = make_world();
+	struct store_ticket ticket;
+	int64_t stated_nusd = 0;
+	char lines[4096];
+
+	(void)state;
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	for (unsigned n = 0; n < 4; n++) {
+		struct receipt receipt;
+
+		test_receipt(&receipt, n);
+		receipt.workspace = SLICE("main");
+		for (receipt.tag_count = 0; receipt.tag_count < n; receipt.tag_count++)
+			receipt.tags[receipt.tag_count] = (struct receipt_tag){export.tag, slice_of_string(values[receipt.tag_count])};
+		assert_int_equal(store_append(world.store, &world.shards[0], &receipt, &ticket), 1);
+	}
+	while (store_counts(world.store).spend_nusd != sum_of(4))
+		turn_and_wait(&world);
+	ask(&world, &query);
+	assert_int_equal(query.result, 0);
+	snprintf(lines, sizeof(lines), "%.*s", (int)query.json_size, query.json);
+	for (char *at = lines; (at = strstr(at, "\"spend_usd\":"));) {
+		double usd = strtod(strchr(at, ':') + 1, &at);
+
+		assert_true(usd >= 0);
+		stated_nusd += (int64_t)(usd * 1e9 + 0.5);
+	}
+	assert_int_equal(stated_nusd, sum_of(4));
+	store_query_fini(&query);
+	spend_export_fini(&export);
+	store_close(world.store);
+	close_shards(&world);
+	remove_tree(world.dir);
+}
+
 static void refuses_a_second_user(void **state)
 {
 	struct world world = make_world();
@@ -741,6 +790,7 @@ int main(void)
 		cmocka_unit_test(keeps_all_while_the_disk_refuses),
 		cmocka_unit_test(syncs_the_journal_while_commits_fail),
 		cmocka_unit_test(books_a_receipt_that_waited_for_the_journal_as_it_is),
+		cmocka_unit_test(adds_up_a_statement_of_calls_with_several_values_of_a_tag),
 		cmocka_unit_test(refuses_a_second_user),
 		cmocka_unit_test(says_when_the_journal_is_full),
 		cmocka_unit_test(stays_writable_when_an_emptied_journal_turns),

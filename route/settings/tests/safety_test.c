@@ -1,6 +1,7 @@
 /* Mistakes that would expose a gateway or send a broken request head, and the messages that report them. */
 #include "route/settings/tests/told.h"
 
+#include "core/config_tree.h"
 #include "route/settings/exposure.h"
 
 #include <setjmp.h>
@@ -181,6 +182,37 @@ static void test_exposures(void **state)
 	ASSERT_ROWS(rows, true);
 }
 
+static const char *no_variables(void *, const char *)
+{
+	return nullptr;
+}
+
+/* Release 0.6.0 accepted each of these, so a cluster's stored configuration may have it. */
+static void test_newer_rules_spare_what_is_stored(void **)
+{
+	static const struct row rows[] = {
+		{CLOSED "providers: [{ name: anthropic, credentials: [{ api_key: k }] }]", "\"kind\" is missing"},
+		{PROVIDER("kind: bedrock"), "has no AWS region"},
+		{PROVIDER("kind: openai") "\nmodels: [{ id: half, provider: p, price: { input: 3 } }]",
+			"has no output"},
+	};
+
+	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++)
+		for (unsigned is_stored = 0; is_stored < 2; is_stored++) {
+			const struct config_source source = {.yaml = slice_of_string(row->yaml),
+				.lookup = no_variables,
+				.stored_after_line = is_stored ? 2 : 0};
+			struct told told = {.count = 0};
+			struct settings *settings = settings_parse_source(&source, nullptr, tell, tell, &told);
+
+			if ((settings != nullptr) != is_stored || !strstr(told.text, row->said))
+				fail_msg("%s\nexpected: %s\ntold: %s", row->yaml, row->said, told.text);
+			if (settings && settings->model_count)
+				assert_true(settings->models[0].price.incomplete);
+			settings_free(settings);
+		}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -189,6 +221,7 @@ int main(void)
 		cmocka_unit_test(test_causes_are_named),
 		cmocka_unit_test(test_base_urls),
 		cmocka_unit_test(test_exposures),
+		cmocka_unit_test(test_newer_rules_spare_what_is_stored),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
