@@ -12,7 +12,7 @@ import { lastRelease } from "./programs.mjs";
 const TIMES = ["2026-02-27T12:00:00Z", "2026-03-01T03:00:00Z", "2026-03-02T12:00:00Z"];
 const SUMS = "key workspace team user run project endpoint model provider tag error_code day".split(" ");
 const OTHERS =
-  "api cache fallback status status_class guardrail hour minute agent address personal_key prompt_cache_miss";
+  "api cache fallback status status_class guardrail hour minute agent address personal_key prompt_cache_miss credential requested_model";
 const RANGE = "since=2026-02-27&until=2026-03-03";
 
 // A URL for each combination of the parameters' values. An empty value leaves its parameter out.
@@ -51,15 +51,6 @@ async function callAsPerson(node, issuer, time) {
   });
   for (const model of ["small", "foreign", "auto"])
     await (await post(node, "/v1/chat/completions", chat(model), { key, headers: { "x-gateway-run": "r1" } })).text();
-}
-
-// The release's receipts have no `upstream_model`, which is the last column of CSV at the nodes of the build.
-function withoutNewField(target, text, released) {
-  if (!/^\/admin\/receipts[?/]/.test(target)) return text;
-  if (!target.includes("format=csv")) return text.replaceAll(',"upstream_model":null', "");
-  const lines = released.split("\r\n");
-  const cut = (line, i) => (line === `${lines[i]},${i ? '""' : "upstream_model"}` ? lines[i] : line);
-  return text.split("\r\n").map(cut).join("\r\n");
 }
 
 async function readAnswers(node, source) {
@@ -109,11 +100,7 @@ ${mixedConfiguration(node.mock.base)}  - { name: people, secret: people, team: s
       await restart(() => (replaced.build = build));
       for (const [place, node] of nodes.entries())
         for (const [i, text] of (await readAnswers(node, source)).entries())
-          assert.equal(
-            withoutNewField(TARGETS[i], text, expected[place][i]),
-            expected[place][i],
-            `${TARGETS[i]} at ${node.name}, after ${replaced.name} was replaced`,
-          );
+          assert.equal(text, expected[place][i], `${TARGETS[i]} at ${node.name}, after ${replaced.name} was replaced`);
     }
     console.log(`${TARGETS.length * count * count} answers compared`);
   });

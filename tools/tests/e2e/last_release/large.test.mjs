@@ -96,14 +96,9 @@ const tests = {
       await must(admin(world, "PATCH", "/admin/projects/p/endpoints/e0", { model: MODELS[0] }));
       const stored = await must(admin(world, "GET", "/admin/projects/p"));
       assert.deepEqual(stored.endpoints[0].output_schema, schema);
-      // The release does not show the conditions that it lacks.
-      const released = JSON.parse(JSON.stringify(stored).replaceAll(/"(percent|team)":null,/g, ""));
-      for (const [program, expected] of [
-        [shared.release, released],
-        [shared.build, stored],
-      ]) {
+      for (const program of [shared.release, shared.build]) {
         await world.runAs(program);
-        assert.deepEqual(await must(admin(world, "GET", "/admin/projects/p")), expected);
+        assert.deepEqual(await must(admin(world, "GET", "/admin/projects/p")), stored);
       }
     }),
 

@@ -18,7 +18,6 @@ const ALLOWED = 12,
 
 // An output token of own/m costs 0.001 USD.
 const settingsWith = (till) => ({
-  reservations: "estimate", // as the upgrade steps ask; with their own defaults, the nodes raise an alarm after 10 s
   providers: [
     { name: "own" },
     {

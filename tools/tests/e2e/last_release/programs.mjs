@@ -19,6 +19,7 @@ export function lastRelease(build) {
 }
 
 export const MONTH = new Date().toISOString().slice(0, 7);
+export const NOON_MS = Date.parse(`${MONTH}-15T12:00:00Z`);
 let clock;
 
 // The environment of gateways whose clocks start at noon in the middle of that month, so that no budget's window ends during a test.
@@ -26,7 +27,7 @@ export function atNoon() {
   if (clock?.env) return clock.env;
   clock = ownClock();
   assert.ok(clock.env, clock.why);
-  clock.set(Math.round((Date.parse(`${MONTH}-15T12:00:00Z`) - Date.now()) / 1000));
+  clock.set(Math.round((NOON_MS - Date.now()) / 1000));
   process.once("exit", clock.close);
   return clock.env;
 }

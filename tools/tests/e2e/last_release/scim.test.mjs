@@ -1,4 +1,4 @@
-// SCIM's users in a cluster of which one node still runs the last release, and so has no SCIM in its file.
+// SCIM's users in a cluster of which one node still runs the last release.
 import assert from "node:assert/strict";
 import { CHAT, ask, must, outcome } from "../support/bounds_world.mjs";
 import { openCluster } from "../support/cluster_world.mjs";
@@ -12,8 +12,7 @@ const use = async (node, key) => outcome(await ask(node, key, "POST", CHAT, chat
 async function open(build) {
   const release = lastRelease(build),
     issuer = await startIssuer();
-  const config = (node) =>
-    scimConfig(node, [issuerOf(issuer, node.build === release ? { scim: undefined } : {})], { shards: 1 });
+  const config = (node) => scimConfig(node, [issuerOf(issuer)], { shards: 1 });
   const cluster = await openCluster(build, { nodes: 1, config });
   await Object.assign(await cluster.add(), { build: release }).start();
   await cluster.joined();
@@ -21,34 +20,37 @@ async function open(build) {
 }
 
 const tests = {
-  async "the last release ends a leaver's keys, keeps the user, and blocks them once it is upgraded"({
+  async "a leaver at either program is blocked at the other, and stays so after the upgrade"({
     build,
     cluster,
     issuer,
   }) {
     const [first, old] = cluster.nodes,
-      token = await issuer.token({ sub: "ada" });
-    const { secret } = await must(ask(old, token, "POST", "/v1/me/keys", { name: "laptop" }));
-    await cluster.converged();
-    const user = await setActive(first, await create(first, { userName: "ada" }), false);
-    await eventually(async () => (await use(old, secret)).startsWith("401"), "the key is revoked");
-    await cluster.converged();
+      leavers = [];
+    for (const [from, to] of [cluster.nodes, [old, first]]) {
+      const userName = `leaver-at-${from.name}`,
+        token = await issuer.token({ sub: userName });
+      const { secret } = await must(ask(to, token, "POST", "/v1/me/keys", { name: "laptop" }));
+      const user = await create(to, { userName });
+      await cluster.converged();
+      await setActive(from, user, false);
+      await eventually(async () => (await use(to, secret)).startsWith("401"), "the key is revoked");
+      await cluster.converged();
+      assert.equal(await use(to, token), "403 user_disabled");
+      leavers.push({ user, token });
+    }
     await old.stop();
     await old.start();
     await cluster.joined();
     assert.equal((await old.status()).objects.unreadable, 0);
     await old.stop();
-    await first.stop(); // so the user can only come from what the old node has kept
+    await first.stop(); // so the users can only come from what the old node has kept
     await Object.assign(old, { build }).start();
-    await eventually(
-      async () => (await scim(old, "GET", `Users/${user.id}`)).status === 200,
-      "the user is there",
-      60000,
-    );
-    assert.deepEqual(
-      [(await expect(200, scim(old, "GET", `Users/${user.id}`))).active, await use(old, token)],
-      [false, "403 user_disabled"],
-    );
+    for (const { user, token } of leavers) {
+      const shown = () => scim(old, "GET", `Users/${user.id}`);
+      await eventually(async () => (await shown()).status === 200, "the user is there", 60000);
+      assert.deepEqual([(await expect(200, shown())).active, await use(old, token)], [false, "403 user_disabled"]);
+    }
     await first.start();
   },
 };

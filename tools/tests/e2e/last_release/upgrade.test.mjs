@@ -6,13 +6,14 @@ import { withMoney } from "../support/cluster_money.mjs";
 import { ringKey } from "../support/cluster_world.mjs";
 import { DONE, expectReceiptsOnce, expectSound, withGenerations } from "../support/generations.mjs";
 import { run, until } from "../support/harness.mjs";
-import { Books } from "./books.mjs";
+import { startIssuer } from "../support/issuers.mjs";
+import { Books, identityOf } from "./books.mjs";
 import { atNoon, lastRelease } from "./programs.mjs";
 
 // The nodes begin with the last release. One node is a gateway without a cluster.
-const withBooks = ({ build, release, env }, count, body) =>
-  withMoney(build, { nodes: 0, shards: 2, env, cluster: { enabled: count > 1 } }, async (cluster, provider) => {
-    const books = new Books(provider),
+const withBooks = ({ build, release, options, issuer }, count, body) =>
+  withMoney(build, { ...options, cluster: { enabled: count > 1 } }, async (cluster, provider) => {
+    const books = new Books(provider, issuer),
       { nodes } = cluster;
     while (nodes.length < count) (await cluster.add()).build = release;
     cluster.seeds = nodes.map(({ address }) => address);
@@ -89,9 +90,7 @@ async function upgradeAfterFailure(world, { build, release }) {
 const tests = {
   "after a stop": alone(restart),
 
-  "after SIGKILL": alone((node, program, books) =>
-    books.killDuringCall(node, node.build !== program).then(() => startAs(node, program)),
-  ),
+  "after SIGKILL": alone((node, program, books) => books.killDuringCall(node).then(() => startAs(node, program))),
 
   "by a hand-over": alone((node, program) => Object.assign(node, { build: program }).handOver()),
 
@@ -139,10 +138,11 @@ const tests = {
     }),
 };
 
-export const suites = [
-  {
-    name: "last release, upgrade",
-    open: (build) => ({ build, release: lastRelease(build), env: atNoon(), close() {} }),
-    tests,
-  },
-];
+async function open(build) {
+  const release = lastRelease(build),
+    issuer = await startIssuer();
+  const options = { nodes: 0, shards: 2, env: atNoon(), extra: `identity: ${JSON.stringify(identityOf(issuer))}\n` };
+  return { build, release, options, issuer, close: () => issuer.close() };
+}
+
+export const suites = [{ name: "last release, upgrade", open, tests }];
