@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Packs ROOT, as its Dockerfile says, into an OCI archive. Equal files and SOURCE_DATE_EPOCH give equal bytes.
 
 usage: tools/dist/container/image.py ROOT VERSION ARCHIVE

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes a seccomp profile: Docker's default for a container without capabilities, and io_uring.
 
 Docker's profile is from the Moby project (Copyright Docker, Inc., Apache-2.0), as Debian packages it. Its conditions are

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Renders the plain Kubernetes manifests from the chart, or checks without Helm that they are current.
 
 usage: tools/dist/helm/manifests.py write HELM

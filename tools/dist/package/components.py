@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Knows what the program consists of. Prints its SBOM as a C source (sbom.h), or collects the licence texts."""
 
 import argparse

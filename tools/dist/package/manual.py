@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Copies the manual into a package, so that each of its links leads to a file of that package, or checks that.
 
 usage: tools/dist/package/manual.py copy|check SHARE        (SHARE: the package's folder `share`)

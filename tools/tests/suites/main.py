@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds what the chosen tests need and runs them, all from one queue. The goals of make that run tests call this. It ends
 with a list of what failed, and with `N passed, N failed`.
 """
