@@ -1,4 +1,5 @@
 // Bundles the dashboard, checks it, and writes its files as the table that route/serve/local/dashboard.h declares.
+// The table embeds the files from a folder beside it, which has its name without `.c`.
 //
 // usage: node build.mjs OUTPUT.c
 import { createHash } from "node:crypto";
@@ -35,13 +36,24 @@ async function bundle() {
   });
 }
 
-const slice = (content) => `SLICE_INIT("${Buffer.from(content).toString("hex").replace(/../g, "\\x$&")}")`;
+const TABLE = process.argv[2];
+const FOLDER = TABLE.replace(/\.c$/, "");
+
+const literal = (text) => `SLICE_INIT(${JSON.stringify(text)})`;
+
+function embedded(name, bytes) {
+  const file = path.join(FOLDER, name);
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, bytes);
+  return `{(const char *)(const unsigned char[]){\n#embed "${path.basename(FOLDER)}/${name}"\n}, ${bytes.length}}`;
+}
 
 function row({ name, plain, gzip, brotli }) {
   const type = MEDIA_TYPES[path.extname(name)];
   if (!type) throw new Error(`${name} has no row in MEDIA_TYPES`);
   const etag = `"${createHash("sha256").update(plain).digest("hex").slice(0, 24)}"`;
-  return `{${[name, type, etag, plain, gzip, brotli].map(slice).join(",\n")}},\n`;
+  const contents = [embedded(name, plain), embedded(`${name}.gz`, gzip), embedded(`${name}.br`, brotli)];
+  return `{${[name, type, etag].map(literal).concat(contents).join(",\n")}},\n`;
 }
 
 const files = await bundle();
@@ -50,7 +62,8 @@ if (found.length) {
   for (const problem of found) console.error(`dashboard: ${problem}`);
   process.exit(1);
 }
+fs.rmSync(FOLDER, { recursive: true, force: true });
 fs.writeFileSync(
-  process.argv[2],
+  TABLE,
   `#include "route/serve/local/dashboard.h"\nconst struct dashboard_file dashboard_files[] = {\n${files.map(row).join("")}{.name = {0}}};\n`,
 );
