@@ -23,7 +23,7 @@ MIN_CARES := 1.18.1
 MIN_HYPERSCAN := 5.4.0
 MIN_CMOCKA := 1.1.5
 
-# For `make lint`, from PyPI. Its other tools are those of the running release. Node.js, eslint and the SDKs that the
+# For `make lint`, from PyPI. Its other tools are those of the running release. eslint and the SDKs that the
 # tests use are pinned in tools/tests/package-lock.json.
 RUFF_VERSION := 0.17.9
 MYPY_VERSION := 2.5.0
@@ -31,5 +31,5 @@ MYPY_VERSION := 2.5.0
 # The peers of `make bench` that do not come from Debian: nginx and its OpenSSL from conda-forge, LiteLLM and TensorZero from PyPI.
 BENCH_NGINX_VERSION := 1.31.1
 BENCH_OPENSSL_VERSION := 3.6
-BENCH_LITELLM_VERSION := 1.108.0
+BENCH_LITELLM_VERSION := 1.117.1
 BENCH_TENSORZERO_VERSION := 2026.6.0
