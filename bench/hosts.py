@@ -53,7 +53,7 @@ class Host:
             if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET) < 0:
                 raise OSError(ctypes.get_errno(), "setns")
 
-    def join(self, other: "Host", network: str, round_trip_ms: float, loss: float, log: Path) -> str:
+    def join(self, other: Host, network: str, round_trip_ms: float, loss: float, log: Path) -> str:
         """This host becomes NETWORK.1 and the other NETWORK.2. Returns the name of the device at this end."""
         near, far = (f"{end}{network.replace('.', '')}" for end in ("near", "far"))
         link = [f"--delay-ms={round_trip_ms / 2}", f"--loss={loss}", near, far]

@@ -106,7 +106,7 @@ def openssl(*arguments: str, given: bytes = b"") -> bytes:
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "Receiver"
+    server: Receiver
 
     def answer(self, body: bytes) -> None:
         self.send_response(200)

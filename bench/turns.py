@@ -19,7 +19,7 @@ def ptrace(request: int, thread: int, address: int = 0, data: int = 0) -> None:
         raise OSError(ctypes.get_errno(), f"ptrace: {os.strerror(ctypes.get_errno())}")
 
 
-def turns_ns(task: Path) -> Generator[int, None, None]:
+def turns_ns(task: Path) -> Generator[int]:
     """Yields the time of each turn, while the thread stands at the entry of its ring. The first is what the tracing interrupted."""
     thread, info = int(task.name), ctypes.create_string_buffer(128)
     left_ns, in_ring = 0, True

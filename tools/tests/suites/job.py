@@ -47,7 +47,7 @@ class Counts:
     failed: int = 0
     skipped: int = 0
 
-    def add(self, other: "Counts") -> None:
+    def add(self, other: Counts) -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped

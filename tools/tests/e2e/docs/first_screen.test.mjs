@@ -18,6 +18,7 @@ const tests = {
     await plain.stop();
 
     const env = {
+      PATH: process.env.PATH, // The demo's issuer needs the toolchain's Python.
       TOLLGATE_PORT: user.port,
       MOCKLLM_PORT: await freePort(),
       ISSUER_PORT: await freePort(),

@@ -1,6 +1,6 @@
 // A user in an empty folder with an empty environment, so that no real provider's key reaches a test.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
@@ -8,6 +8,12 @@ import readline from "node:readline";
 import { eventually, freePort, temporaryFolder } from "./harness.mjs";
 
 const PATIENCE_MS = 60000;
+
+// The script installs the terminal emulator, but it would run Python without the user's environment.
+const pythonWithEmulator = () =>
+  execFileSync(path.join(import.meta.dirname, "../../python"), ["-c", "import sys; print(sys.executable, end='')"], {
+    encoding: "utf8",
+  });
 
 async function untilMatches(text, pattern) {
   await eventually(() => pattern.test(text()), "", PATIENCE_MS).catch(() =>
@@ -59,7 +65,7 @@ function userIn(folder, port, env, children) {
     },
     terminal(command, { size = [80, 24], ...more } = {}) {
       const job = user.spawn(
-        ["/usr/bin/python3", path.join(import.meta.dirname, "terminal.py"), ...size, ...command.split(" ")],
+        [pythonWithEmulator(), path.join(import.meta.dirname, "terminal.py"), ...size, ...command.split(" ")],
         { TERM: "xterm", ...more },
       );
       const order = (fields) => job.child.stdin.write(`${JSON.stringify(fields)}\n`);
