@@ -70,7 +70,7 @@ void gossip_dispatch(struct gossip *gossip, const struct arrival *from, struct s
 		if (reader.bad)
 			break;
 		/* By its MEMBER, a stranger introduces itself, and an outdated member tells that it was upgraded. */
-		if ((!from->peer || is_outdated(&from->peer->member)) && type != MESSAGE_MEMBER &&
+		if ((!from->peer || gossip_is_outdated(&from->peer->member)) && type != MESSAGE_MEMBER &&
 			type != MESSAGE_CLONE)
 			continue;
 		if (type < GOSSIP_HOST_MESSAGE_MIN && handlers[type])

@@ -20,9 +20,10 @@ enum {
 	GOSSIP_DATAGRAM_BYTES_MAX = 1472,
 	GOSSIP_FRAME_BYTES_MAX = 5 << 20,
 	GOSSIP_HOST_MESSAGE_MIN = 0x20, /* message types from here on are the host's */
-	GOSSIP_SCHEMA = 5,              /* of this release */
-	GOSSIP_SCHEMA_MIN = 5,          /* of 0.6.0; a member below it is outdated, and counts as dead while it runs */
+	GOSSIP_SCHEMA = 5,              /* 0.7.0 takes a member with a lower one for outdated */
 };
+
+#define GOSSIP_OLDEST_RELEASE "0.7.0" /* a member of an earlier one is outdated, and counts as dead while it runs */
 
 struct gossip;
 
@@ -165,6 +166,8 @@ static inline bool gossip_is_live(const struct gossip_member *member)
 	return member->state <= GOSSIP_SUSPECT;
 }
 
+/* Goes by the version, since releases share a schema. */
+bool gossip_is_outdated(const struct gossip_member *member);
 /* Whether the member is outdated and was heard lately. It may still serve, as a node does behind a partition. */
 bool gossip_runs_outdated(const struct gossip *gossip, const struct gossip_member *member);
 const struct gossip_member *gossip_find_outdated(const struct gossip *gossip); /* one that runs, or NULL */

@@ -221,7 +221,8 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct u
 /* An outdated member is listed as dead even if it runs, so a start gives it time to be heard. */
 static bool owes_records(const struct gossip_peer *peer)
 {
-	return (is_live(peer) || (is_outdated(&peer->member) && peer->member.state == GOSSIP_DEAD)) && !peer->returned;
+	return (is_live(peer) || (peer->member.state == GOSSIP_DEAD && gossip_is_outdated(&peer->member))) &&
+	       !peer->returned;
 }
 
 bool gossip_has_own_records(const struct gossip *gossip)

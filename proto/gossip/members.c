@@ -35,9 +35,14 @@ const struct gossip_member *gossip_member_at(const struct gossip *gossip, size_t
 	return &gossip->peers[index].member;
 }
 
+bool gossip_is_outdated(const struct gossip_member *member)
+{
+	return member->is.version[0] && strverscmp(member->is.version, GOSSIP_OLDEST_RELEASE) < 0;
+}
+
 bool gossip_runs_outdated(const struct gossip *gossip, const struct gossip_member *member)
 {
-	return is_outdated(member) && member->state == GOSSIP_DEAD &&
+	return member->state == GOSSIP_DEAD && gossip_is_outdated(member) &&
 	       gossip->now_ns < container_of(member, struct gossip_peer, member)->runs_until_ns;
 }
 
@@ -406,7 +411,7 @@ static void update_peer(struct gossip *gossip, struct gossip_peer *peer, const s
 	member->wan = strcmp(news->is.region, gossip->peers->member.is.region) != 0;
 	memcpy(member->fingerprints, news->fingerprints, sizeof(member->fingerprints));
 	gossip_set_state(gossip, peer, news->state);
-	if (is_outdated(member) && gossip->started) /* a starting node has to know soon whether it runs */
+	if (gossip_is_outdated(member) && gossip->started) /* a starting node has to know soon whether it runs */
 		gossip_ping(gossip, peer);
 	if (returns && gossip->started) {
 		gossip_ping(gossip, peer);
@@ -444,7 +449,7 @@ void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct 
 		return;
 	if (news.is.id == from->sender && is_unspecified(&news.is.address))
 		memcpy(news.is.address.ip, from->address->ip, sizeof(news.is.address.ip));
-	if (is_outdated(&news) && gossip_is_live(&news) && news.is.id != own_id(gossip)) {
+	if (gossip_is_outdated(&news) && gossip_is_live(&news) && news.is.id != own_id(gossip)) {
 		/* At incarnation 0, its refutations change nothing, and nodes that accept it ignore our verdict. */
 		news.state = GOSSIP_DEAD;
 		news.incarnation = 0;

@@ -298,7 +298,7 @@ static void note_sender(struct gossip *gossip, struct gossip_peer *peer, const s
 	mark_seen(&peer->session, packet->from.seq);
 	peer->session.knows_us |= packet->receiver != 0;
 	peer->source = *packet->from.address;
-	if (!is_outdated(&peer->member))
+	if (!gossip_is_outdated(&peer->member))
 		peer->member.heard_ns = gossip->now_ns;
 	/* Delay makes a clock seem slow, so only a timely ACK may set it back. */
 	if (first || packet->from.clock_ms > peer->clock_ms)
@@ -331,7 +331,7 @@ static enum gossip_reject receive(struct gossip *gossip, struct packet *packet)
 	gossip->counters.datagrams_received++;
 	gossip->counters.received_bytes += packet->sealed.size;
 	gossip_dispatch(gossip, &packet->from, packet->messages);
-	if (is_outdated(&peer->member) && peer->member.is.instance == packet->instance)
+	if (gossip_is_outdated(&peer->member) && peer->member.is.instance == packet->instance)
 		gossip_note_outdated(gossip, peer);
 	return ACCEPTED;
 }

@@ -259,11 +259,6 @@ static inline bool is_live(const struct gossip_peer *peer)
 	return gossip_is_live(&peer->member);
 }
 
-static inline bool is_outdated(const struct gossip_member *member)
-{
-	return member->is.schema < GOSSIP_SCHEMA_MIN;
-}
-
 static inline const struct gossip_timers *timers_of(const struct gossip *gossip, const struct gossip_peer *peer)
 {
 	return gossip->groups[peer->member.wan].timers;

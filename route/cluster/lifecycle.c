@@ -400,10 +400,10 @@ static int check_take_over(const struct gossip *gossip, char *why, size_t why_by
 	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 
-		if (gossip_is_live(member) && member->is.schema < GOSSIP_SCHEMA_MIN)
+		if (gossip_is_live(member) && gossip_is_outdated(member))
 			return fail_why(-ENOTSUP, why, why_bytes,
-				"node %s runs a release before 0.6.0: bring every node to 0.6.0 first, "
-				"or stop all nodes and upgrade them together",
+				"node %s runs a release before " GOSSIP_OLDEST_RELEASE ": bring every node to "
+				GOSSIP_OLDEST_RELEASE " first, or stop all nodes and upgrade them together",
 				member->is.name);
 	}
 	return 0;

@@ -313,13 +313,27 @@ static void a_wrong_clock_is_outvoted(void **state)
 	assert_int_equal(cores->changes, 1);
 }
 
-enum { OUTDATED = GOSSIP_SCHEMA_MIN - 1 };
+#define OUTDATED "0.6.0" /* it has the same schema */
 
-static void restart_with_schema(struct core *core, uint16_t schema)
+static void releases_compare_by_their_numbers(void **)
+{
+	static const struct {
+		struct gossip_member member;
+		bool is_outdated;
+	} table[] = {{{.is.version = "0.1.0"}, true}, {{.is.version = "0.6.0"}, true},
+		{{.is.version = "0.6.12 (8bc68658)"}, true}, {{.is.version = "0.7.0"}, false},
+		{{.is.version = "0.7.0+no-region"}, false}, {{.is.version = "0.7.0 (03c2eab8)"}, false},
+		{{.is.version = "0.10.0"}, false}, {{.is.version = "1.0.0"}, false}};
+
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+		assert_int_equal(gossip_is_outdated(&table[i].member), table[i].is_outdated);
+}
+
+static void restart_as(struct core *core, const char *version)
 {
 	if (core->gossip)
 		core_crash(core, 1000);
-	core->identity.schema = schema;
+	strcpy(core->identity.version, version);
 	core_start(core);
 }
 
@@ -329,7 +343,7 @@ static void an_outdated_member_counts_as_dead_until_it_is_upgraded(void **state)
 	const struct gossip_member *member = gossip_member(cores->gossip, old->identity.id);
 	uint64_t heard_ns;
 
-	restart_with_schema(old, OUTDATED);
+	restart_as(old, OUTDATED);
 	run_ms(state, 4000);
 	heard_ns = member->heard_ns;
 	core_write(old, (struct gossip_record){.class = CLASS_DURABLE, .urgent = true});
@@ -342,7 +356,7 @@ static void an_outdated_member_counts_as_dead_until_it_is_upgraded(void **state)
 	assert_int_equal(member->heard_ns, heard_ns); /* it keeps no node from turning stale */
 	assert_true(gossip_recovered(cores->gossip));
 
-	restart_with_schema(old, GOSSIP_SCHEMA);
+	restart_as(old, GOSSIP_OLDEST_RELEASE);
 	run_ms(state, 4000);
 	assert_null(gossip_find_outdated(cores->gossip));
 	assert_agreed(*state);
@@ -354,10 +368,10 @@ static void a_start_waits_until_an_outdated_member_has_stopped(void **state)
 	struct core *cores = joined(state, 3, 1), *old = &cores[2];
 
 	core_crash(cores, 1000); /* so it has saved the member as alive, with another process */
-	restart_with_schema(old, OUTDATED);
+	restart_as(old, OUTDATED);
 	run_ms(state, 4000);
 	for (int start = 0; start < 2; start++) {
-		restart_with_schema(cores, GOSSIP_SCHEMA);
+		restart_as(cores, GOSSIP_OLDEST_RELEASE);
 		run_ms(state, 60000);
 		assert_false(gossip_recovered(cores->gossip));
 		assert_string_equal(gossip_find_outdated(cores->gossip)->is.name, "node-2");
@@ -372,15 +386,15 @@ static void a_member_that_was_saved_as_outdated_holds_up_no_start(void **state)
 {
 	struct core *cores = joined(state, 3, 1), *old = &cores[2];
 
-	restart_with_schema(old, OUTDATED);
+	restart_as(old, OUTDATED);
 	run_ms(state, 4000);
 	for (int i = 0; i < 3; i++)
 		core_crash(&cores[i], 1000);
-	restart_with_schema(cores, GOSSIP_SCHEMA);
+	restart_as(cores, GOSSIP_OLDEST_RELEASE);
 	run_ms(state, 4000);
-	assert_int_equal(gossip_member(cores->gossip, old->identity.id)->is.schema, OUTDATED);
+	assert_string_equal(gossip_member(cores->gossip, old->identity.id)->is.version, OUTDATED);
 	assert_true(gossip_recovered(cores->gossip));
-	old->identity.schema = GOSSIP_SCHEMA;
+	strcpy(old->identity.version, GOSSIP_OLDEST_RELEASE);
 	network_start(*state);
 	run_ms(state, 4000);
 	assert_agreed(*state);
@@ -436,6 +450,7 @@ int main(void)
 		TEST(both_clones_find_out_but_a_restart_is_none),
 		TEST(a_start_with_an_old_boot_number_finds_itself_shut_out),
 		TEST(a_wrong_clock_is_outvoted),
+		cmocka_unit_test(releases_compare_by_their_numbers),
 		TEST(an_outdated_member_counts_as_dead_until_it_is_upgraded),
 		TEST(a_start_waits_until_an_outdated_member_has_stopped),
 		TEST(a_member_that_was_saved_as_outdated_holds_up_no_start),

@@ -4,7 +4,7 @@
  * A start by `tollgate upgrade` does not wait. Any other stops waiting for a member that is silent for 3 s. An empty
  * node does not wait if it has no `join`, or is listed there and no other listed node responds. Losing the owner or the
  * majority later does not change /readyz. The admin API works while the node is stale, and a restart resets that timer.
- * While a node of a release before 0.6.0 runs, a starting node stays `joining`, until about 8 s after that node has
+ * While a node of an outdated release runs, a starting node stays `joining`, until about 8 s after that node has
  * stopped, or 30 s between regions. A ready node serves on, as in a partition. The old node can spend its leases,
  * learns of no revoked key, and cannot be declared lost while it is heard.
  * If a gateway that has served alone joins during an agent's run, the others may not count what the run has used.

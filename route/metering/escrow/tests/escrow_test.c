@@ -208,7 +208,7 @@ static void an_outdated_node_cannot_be_forfeited_while_it_runs(void **state)
 
 	(void)state;
 	lose(&nodes[1]);
-	old->identity.schema = GOSSIP_SCHEMA_MIN - 1;
+	strcpy(old->identity.version, "0.6.0");
 	core_start(old);
 	run_ms(30000);
 	assert_int_equal(gossip_member(nodes->core->gossip, rehome.lost)->state, GOSSIP_DEAD);
