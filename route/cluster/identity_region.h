@@ -1,7 +1,7 @@
 /*
  * A node's region in gossip. Nodes whose identities name the same region share idempotency keys and cache entries, and
- * nodes of 0.6.0 without a region name REGION_OLD_DEFAULT. So ours do too, and say by the end of their version that it
- * is no place. A flag would not do, since 0.6.0 drops unknown flags when it passes an identity on.
+ * nodes of 0.7.0 without a region name REGION_OLD_DEFAULT. So ours do too, and say by the end of their version that it
+ * is no place.
  */
 #ifndef ROUTE_CLUSTER_IDENTITY_REGION_H
 #define ROUTE_CLUSTER_IDENTITY_REGION_H
@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#define REGION_OLD_DEFAULT "eu-west"
 #define NO_REGION_MARK "+no-region"
 
 static inline void identity_set_region(struct gossip_identity *identity, const char *region, const char *version)

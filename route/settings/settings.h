@@ -64,7 +64,6 @@ struct routing_settings {
 };
 
 #define REGION_UNSPECIFIED "unspecified"
-#define REGION_OLD_DEFAULT "eu-west" /* what release 0.6.0 takes for a node without a region */
 
 enum metrics_on { METRICS_ON_ALL, METRICS_ON_ADMIN };
 

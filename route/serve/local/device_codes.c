@@ -229,7 +229,6 @@ static void ask_member(struct device_ask *ask, uint64_t node)
 	cluster_call_start(worker->services->cluster, &ask->rpc);
 }
 
-/* A node of an earlier release lacks the service, and has no codes. */
 static void on_reply(struct cluster_call *rpc)
 {
 	struct device_ask *ask = container_of(rpc, struct device_ask, rpc);
@@ -241,7 +240,7 @@ static void on_reply(struct cluster_call *rpc)
 		ask->note = reply;
 		ask->node = rpc->node;
 		ask->result = 0;
-	} else if (rpc->result != -ENOENT && rpc->result != -ENOSYS) {
+	} else if (rpc->result != -ENOENT) {
 		ask->result = -EHOSTUNREACH;
 	}
 	if (rpc->reply)

@@ -23,7 +23,6 @@ struct control {
 	char admin_url[LISTENER_URL_BYTES]; /* likewise: a reload changes the settings, but not the sockets */
 	unsigned shard_count, activated_count;
 	bool takes_over, inherits_accounts;
-	bool inherits_no_region; /* the predecessor has said that it runs without a region */
 	bool must_drain;         /* set in a retired process when the whole gateway stops */
 	bool failed;             /* the store was released, and no process has it */
 	struct gateway_sockets sockets;
@@ -63,10 +62,7 @@ struct store_versions {
 	uint32_t schema, receipt;
 };
 
-/*
- * The body of MESSAGE_DESCRIPTOR is one of these bytes. The control socket comes last, and its byte is followed by the
- * gateway's region. Release 0.6.0 sends none.
- */
+/* The body of MESSAGE_DESCRIPTOR is one of these bytes. The control socket comes last. */
 enum descriptor_kind {
 	DESCRIPTOR_LISTENER = 'l',
 	DESCRIPTOR_CLIENT_RELAY = 'r',

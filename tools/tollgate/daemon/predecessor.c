@@ -84,15 +84,6 @@ static int send_cluster_sockets(int channel, struct cluster_sockets sockets)
 	return rc < 0 ? rc : send_descriptor(channel, DESCRIPTOR_CLUSTER_LISTENER, sockets.listener);
 }
 
-static int send_control_socket(const struct control *control, int channel)
-{
-	LOCAL_TEXT(body, 256);
-
-	text_add(&body, slice_of(&(char){DESCRIPTOR_CONTROL}, 1));
-	text_string(&body, node_settings(control->node)->region);
-	return channel_send(channel, MESSAGE_DESCRIPTOR, text_slice(&body), control->listener);
-}
-
 static int send_descriptors(const struct control *control, int channel, char why[static WHY_BYTES])
 {
 	int rc = send_descriptor(channel, DESCRIPTOR_ACCOUNTS, control->accounts_fd);
@@ -102,7 +93,7 @@ static int send_descriptors(const struct control *control, int channel, char why
 	if (CONFIG(CLUSTER) && rc == 0 && control->gateway->services.cluster)
 		rc = send_cluster_sockets(channel, cluster_sockets(control->gateway->services.cluster));
 	if (rc == 0)
-		rc = send_control_socket(control, channel);
+		rc = send_descriptor(channel, DESCRIPTOR_CONTROL, control->listener);
 	if (rc < 0)
 		snprintf(why, WHY_BYTES, "cannot pass the sockets on: %s", strerror(-rc));
 	return rc;

@@ -6,7 +6,6 @@
 #include "store/recovery.h"
 #include "store/schema.h"
 #include "tools/tollgate/daemon/listeners.h"
-#include "tools/tollgate/daemon/missing_region.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -38,7 +37,6 @@ static int keep_descriptor(
 		return 0;
 	case DESCRIPTOR_CONTROL:
 		control->listener = fd;
-		control->inherits_no_region = strcmp(message->body.data + 1, REGION_UNSPECIFIED) == 0;
 		return 0;
 	case DESCRIPTOR_CLUSTER_DATAGRAMS:
 		keep_cluster_socket(&control->cluster_sockets.datagrams, fd, &settings->cluster);
@@ -74,8 +72,6 @@ int successor_prepare(struct control *control, const struct settings *settings, 
 			rc = keep_descriptor(control, &message, settings, why, why_bytes);
 		message_fini(&message);
 	}
-	if (rc == 0 && !control->inherits_no_region && missing_region_matters(settings, NULL, why, why_bytes))
-		rc = -EINVAL;
 	if (rc == 0)
 		rc = listeners_try(&control->sockets, settings, why, why_bytes);
 	if (rc == 0)
