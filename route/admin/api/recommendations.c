@@ -6,8 +6,7 @@
  * confirmed. An unconfirmed decision counts only while its change is in effect, so any step may be the last.
  *
  * The audit log gets recommendation.apply, .dismiss or .undo, and .prepare_apply or .prepare_undo before the file is
- * replaced. `cheaper_model`, `prompt_cache`, `wide_key` and `budget_runs_out` are only marked as applied if the file
- * cannot be changed, or not by this role.
+ * replaced.
  */
 #include "route/admin/api/report.h"
 
@@ -247,17 +246,12 @@ static void store_decision(struct decision *decision)
 
 /* ---- a change of the file ---- */
 
-/* Stores the decision without its change. The response says why. */
-static void only_mark(struct decision *decision, struct slice why)
+static void only_mark(struct decision *decision)
 {
 	struct recommendation *found = &decision->found;
-	struct text text = TEXT_OF(found->not_changed);
 
-	text_literal(&text, "Nothing was changed, and the recommendation is only marked as applied. ");
-	for (size_t bytes; why.size && !text.full; why = slice_after(why, bytes)) {
-		bytes = text_utf8_bytes(why.data, why.size) ?: 1; /* a long reason is cut between characters */
-		text_add(&text, slice_of(why.data, bytes));
-	}
+	WRITE(found->not_changed, "Nothing was changed, and the recommendation is only marked as applied. "
+				  "The file has the change already, and the next reload puts it into effect.");
 	found->unconfirmed = decision->changes = false;
 	found->change.undo[0] = '\0';
 	store_decision(decision);
@@ -265,13 +259,7 @@ static void only_mark(struct decision *decision, struct slice why)
 
 static void on_refused(struct file_change *file, const struct api_error *error)
 {
-	struct decision *decision = container_of(file, struct decision, file);
-
-	if (decision->verb == VERB_APPLY && recommendation_rules[decision->found.kind]->may_only_mark &&
-		!slice_equal(error->code, SLICE("config_changed")))
-		only_mark(decision, error->message);
-	else
-		request_refuse(decision->report.request, error);
+	request_refuse(container_of(file, struct decision, file)->report.request, error);
 }
 
 static void answer_check(struct decision *decision, struct slice diff)
@@ -340,7 +328,7 @@ static void on_planned(struct file_change *file, struct slice diff)
 		return;
 	}
 	if (!decision->undoing && !undo[strspn(undo, (const char[]){CHANGE_UNDO_END, '\0'})]) {
-		only_mark(decision, SLICE("The file has the change already, and the next reload puts it into effect."));
+		only_mark(decision);
 		return;
 	}
 	decision->found.unconfirmed = true;
@@ -360,7 +348,7 @@ static void change_file(struct decision *decision)
 	if (role_may(request_role(request), ACTION_CONFIGURE))
 		admin_change_file(request, &decision->file);
 	else
-		on_refused(&decision->file, &forbidden);
+		request_refuse(request, &forbidden);
 }
 
 /* ---- deciding ---- */

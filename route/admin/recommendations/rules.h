@@ -18,8 +18,7 @@ struct recommendation_rule {
 	bool (*count)(const struct review *review, struct recommendation *applied, const struct receipt *receipt);
 	int64_t (*outcome)(struct review *review, const struct recommendation *applied);
 	enum recommendation_type type;
-	bool may_only_mark; /* as in release 0.1.1, applying succeeds even if the file cannot be changed */
-	bool counts_all;    /* count() gets every receipt, as if the subject began with "*" */
+	bool counts_all; /* count() gets every receipt, as if the subject began with "*" */
 };
 
 void review_offer(struct review *review, const struct recommendation *draft); /* copies the draft */

@@ -149,5 +149,4 @@ static int64_t spent_beyond_nusd(struct review *review, const struct recommendat
 }
 
 const struct recommendation_rule rule_budget = {"budget_runs_out", "reliability", "spend_admitted_usd", text_usd,
-	.needs_all_nodes = true, find, count_served, spent_beyond_nusd, .type = RECOMMENDATION_RELIABILITY,
-	.may_only_mark = true};
+	.needs_all_nodes = true, find, count_served, spent_beyond_nusd, .type = RECOMMENDATION_RELIABILITY};

@@ -210,4 +210,4 @@ static bool count_cached(const struct review *review, struct recommendation *app
 
 /* Its category is cost, although its type is usage. Other kinds have their type as their category. */
 const struct recommendation_rule rule_prompt_cache = {"prompt_cache", "cost", "monthly_savings_usd", text_usd,
-	.find = find_prompts, count_cached, savings_outcome, .type = RECOMMENDATION_USAGE, .may_only_mark = true};
+	.find = find_prompts, count_cached, savings_outcome, .type = RECOMMENDATION_USAGE};

@@ -183,5 +183,4 @@ static int64_t models_closed(struct review *review, const struct recommendation 
 }
 
 const struct recommendation_rule rule_wide_key = {"wide_key", "usage", "models_closed", text_i64,
-	.needs_all_nodes = true, find_wide, count_call, models_closed, .type = RECOMMENDATION_USAGE,
-	.may_only_mark = true};
+	.needs_all_nodes = true, find_wide, count_call, models_closed, .type = RECOMMENDATION_USAGE};

@@ -252,5 +252,4 @@ static bool count_cheaper(const struct review *review, struct recommendation *ap
 }
 
 const struct recommendation_rule rule_cheaper_model = {"cheaper_model", "cost", "monthly_savings_usd", text_usd,
-	.find = find_cheaper, count_cheaper, savings_outcome, .type = RECOMMENDATION_COST, .counts_all = true,
-	.may_only_mark = true};
+	.find = find_cheaper, count_cheaper, savings_outcome, .type = RECOMMENDATION_COST, .counts_all = true};

@@ -265,9 +265,7 @@ const tests = {
     assert.equal(file(world), world.config);
   },
 
-  async "a kind that release 0.1.1 had is marked as applied if the file cannot be changed, and the response says why"(
-    world,
-  ) {
+  async "a trial that cannot be applied to the file is refused, and stays open"(world) {
     const declared = world.config.replace(
       "routing:\n",
       "routing:\n  trials:\n    - { model: down, shadow_model: small }\n",
@@ -275,22 +273,15 @@ const tests = {
     await world.gateway.reload(declared);
     const trial = await find(world, "cheaper_model", "trial"),
       { secret } = await admin(world, "POST", "/tokens", { name: "marks", role: "admin" });
-    const onlyMarks = async (why, key) => {
+    const isRefused = async (code, key) => {
       const before = file(world),
-        marked = await decide(world, trial, "apply", key);
-      assert.deepEqual(
-        [marked.http, marked.change?.made, await statusOf(world, trial), file(world)],
-        [200, false, "applied", before],
-      );
-      assert.match(marked.not_changed, new RegExp(`^Nothing was changed.*${why}`, "s"));
-      assert.deepEqual([(await decide(world, trial, "undo", key)).status, file(world)], ["open", before]);
+        [, refused] = refusal(await decide(world, trial, "apply", key));
+      assert.deepEqual([refused, await statusOf(world, trial), file(world)], [code, "open", before]);
     };
-    await onlyMarks("role owner", secret);
+    await isRefused("role_missing", secret);
     fs.chmodSync(world.gateway.file, 0o400);
-    await onlyMarks("");
+    await isRefused("config_read_only");
     fs.chmodSync(world.gateway.file, 0o600);
-    fs.writeFileSync(world.gateway.file, `${declared}colour: red\n`);
-    await onlyMarks("colour");
     fs.writeFileSync(world.gateway.file, declared);
     const made = await decide(world, trial, "apply"),
       byHand = file(world);
