@@ -26,7 +26,7 @@ static const char *list_fields(const struct schema *schema, char zeroed[static F
 	struct text list = text_over(zeroed, FIELD_LIST_BYTES - 1);
 
 	for (unsigned i = 0; i < schema->count; i++) {
-		if (schema->fields[i].refusal)
+		if (schema->fields[i].refusal || schema->fields[i].former)
 			continue;
 		text_string(&list, list.size ? ", " : "");
 		if (list.size + strlen(schema->fields[i].name) + sizeof(", ...") > FIELD_LIST_BYTES) {
@@ -45,7 +45,8 @@ static void complain_of_unknown(struct schema_walk *walk, const struct schema *s
 
 	nearest_begin(&nearest, key->text);
 	for (i = 0; i < schema->count; i++)
-		nearest_offer(&nearest, schema->fields[i].name);
+		if (!schema->fields[i].former)
+			nearest_offer(&nearest, schema->fields[i].name);
 	if (nearest.best)
 		config_complain(walk->errors, key->line, key->column, "unknown field \"%.64s\" (did you mean \"%s\"?)",
 			key->text.data, nearest.best);
@@ -60,6 +61,22 @@ const struct schema_field *schema_find(const struct schema *schema, struct slice
 		if (slice_equal(slice_of_string(schema->fields[i].name), name))
 			return &schema->fields[i];
 	return NULL;
+}
+
+bool schema_has_auto(const struct schema_field *field)
+{
+	return field->type >= SCHEMA_BOOL && field->type <= SCHEMA_DECIMAL && field->fallback &&
+	       strcmp(field->fallback, SCHEMA_AUTO) == 0;
+}
+
+bool schema_says_auto(const struct schema_field *field, const struct config_node *node)
+{
+	return node->kind == CONFIG_SCALAR && slice_equal(node->text, SLICE(SCHEMA_AUTO)) && schema_has_auto(field);
+}
+
+bool schema_is_stored(const struct schema_walk *walk, const struct config_node *node)
+{
+	return walk->stored || (node && walk->stored_after_line && node->line > walk->stored_after_line);
 }
 
 /* Container tools turn an unset variable into a blank one, which would lift a restriction without a word. */
@@ -260,7 +277,7 @@ static void read_default(
 	case SCHEMA_INTEGER:
 	case SCHEMA_DECIMAL:
 	case SCHEMA_ENUM:
-		if (field->fallback)
+		if (field->fallback && !schema_has_auto(field))
 			good = schema_read_value(walk, field, &text, place);
 		else
 			schema_store(field, place, field->absent);
@@ -388,7 +405,7 @@ static bool complain_if_refused(struct schema_walk *walk, const struct schema *s
 {
 	for (unsigned i = 0; i < schema->count; i++) {
 		const struct schema_field *field = &schema->fields[i];
-		const struct config_node *value = field->refusal ? config_member(node, field->name) : NULL;
+		const struct config_node *value = field->refusal && !field->former ? config_member(node, field->name) : NULL;
 
 		if (config_is_null(value))
 			continue;
@@ -396,6 +413,13 @@ static bool complain_if_refused(struct schema_walk *walk, const struct schema *s
 		return true;
 	}
 	return false;
+}
+
+static void check_former(struct schema_walk *walk, const struct schema_field *field, const struct config_node *node)
+{
+	if (field->refusal && !config_is_null(node))
+		config_complain(schema_is_stored(walk, node) ? walk->warnings : walk->errors, node->line, node->column,
+			"%s: %s", field->name, field->refusal);
 }
 
 void schema_read(struct schema_walk *walk, const struct schema *schema, const struct config_node *node,
@@ -426,9 +450,11 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 		const struct config_node *value = config_member(node, field->name);
 
 		walk->restricts = restricts || field->restricts;
-		if (complain_if_blank(walk, field, value)) {
+		if (field->former) {
+			check_former(walk, field, value);
+		} else if (complain_if_blank(walk, field, value)) {
 			read_default(walk, field, NULL, target);
-		} else if (config_is_null(value) || is_none_on_purpose(walk, value)) {
+		} else if (config_is_null(value) || is_none_on_purpose(walk, value) || schema_says_auto(field, value)) {
 			read_default(walk, field, owner, target);
 		} else if (field->file_only && walk->typed) {
 			config_complain(walk->errors, value->line, value->column,

@@ -59,6 +59,12 @@ struct schema_outdated {
 #define SCHEMA_HIDDEN_VARIABLE "${…}" /* is printed in place of its value */
 #define SCHEMA_HIDDEN_SECRET "…"      /* is printed in place of each value of secret PAIRS */
 
+/*
+ * As the `fallback` of a BOOL, INTEGER or DECIMAL: this word may also be written, and leaves the choice to the gateway.
+ * The member then holds `absent`, which lies below `min`. It is printed as null.
+ */
+#define SCHEMA_AUTO "auto"
+
 struct schema_field {
 	const char *name;
 	const char *meaning; /* for the reference page: one line of Markdown */
@@ -69,8 +75,13 @@ struct schema_field {
 	bool in_head;   /* of HTTP, as every secret is: final line ends are cut, other control characters refused */
 	bool file_only; /* it is refused in JSON and never printed, so it reaches neither the admin API nor the store */
 	bool one_or_list; /* STRINGS: a single text counts as a list of one */
+	/*
+	 * Only earlier releases had the field, so it has no member, and the manual lacks it. Stored documents may have it,
+	 * and so may input unless there is a `refusal`. It is `file_only`, but schema_print_stored() calls its `print`.
+	 */
+	bool former;
 	const char *missing_option;
-	const char *refusal; /* The field is another program's: a map that has it gets this complaint and no other. */
+	const char *refusal; /* Unless the field is `former`, a map that has it gets this complaint and no other. */
 	uint8_t digits;                  /* DECIMAL */
 	uint16_t offset, size;           /* of the member */
 	uint16_t count_offset;           /* LIST, NAMED, PAIRS: an unsigned */
@@ -101,6 +112,9 @@ struct schema {
 /* Returns the field of that name, or NULL. */
 const struct schema_field *schema_find(const struct schema *schema, struct slice name);
 
+bool schema_has_auto(const struct schema_field *field);
+bool schema_says_auto(const struct schema_field *field, const struct config_node *node);
+
 #define SCHEMA(table)                                                                                                  \
 	{                                                                                                              \
 		(table), sizeof(table) / sizeof((table)[0])                                                            \
@@ -113,10 +127,14 @@ struct schema_walk {
 	bool quiet;     /* what is missing was told above */
 	bool typed;     /* the document tells texts from numbers, as JSON does: a text has to be one */
 	bool stored;    /* the document was printed from structs, so it gives their defaults too */
+	unsigned stored_after_line; /* Later lines of a text are a stored configuration. 0: there are none. */
 	/* Whether this outdated value is a stored one, and so may stay. NULL: all is new input. */
 	bool (*may_keep)(void *context, const struct schema_field *field, const struct config_node *node);
 	void *context;
 };
+
+/* Whether `node`, which may be NULL, comes from what a release has stored, and is no new input. */
+bool schema_is_stored(const struct schema_walk *walk, const struct config_node *node);
 
 /*
  * Reads `node` (NULL: nothing was given, all defaults) into `target`, which is zeroed. `owner` is where to point at
@@ -128,5 +146,7 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 /* Appends the fields that `base` holds as JSON members, `"name":value` with commas between; a table without PARSED rows
  * that lack `print`, and without NAMED. */
 void schema_print_members(const struct schema *schema, const void *base, struct text *json);
+/* The same for a row of the store. */
+void schema_print_stored(const struct schema *schema, const void *base, struct text *json);
 
 #endif

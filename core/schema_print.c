@@ -16,7 +16,7 @@ static void print_integer(const struct schema_field *field, const void *place, s
 	int64_t value = schema_fetch(field, place), unit = field->unit ? field->unit : 1;
 	char decimal[40];
 
-	if (!field->fallback && field->absent < field->min && value == field->absent) {
+	if (field->absent < field->min && value == field->absent && (!field->fallback || schema_has_auto(field))) {
 		text_literal(json, "null");
 		return;
 	}
@@ -62,7 +62,9 @@ static void print_pairs(const struct named_value *pairs, unsigned count, bool hi
 	text_char(json, '}');
 }
 
-static void print_items(const struct schema_field *field, const void *base, struct text *json)
+static void print_members(const struct schema *schema, const void *base, bool stored, struct text *json);
+
+static void print_items(const struct schema_field *field, const void *base, bool stored, struct text *json)
 {
 	const char *item = *(char *const *)at(base, field->offset);
 	unsigned count = *(const unsigned *)at(base, field->count_offset);
@@ -70,13 +72,13 @@ static void print_items(const struct schema_field *field, const void *base, stru
 	text_char(json, '[');
 	for (unsigned i = 0; i < count; i++, item += field->item_size) {
 		text_string(json, i ? ",{" : "{");
-		schema_print_members(field->object, item + field->item_offset, json);
+		print_members(field->object, item + field->item_offset, stored, json);
 		text_char(json, '}');
 	}
 	text_char(json, ']');
 }
 
-static void print_value(const struct schema_field *field, const void *base, struct text *json)
+static void print_value(const struct schema_field *field, const void *base, bool stored, struct text *json)
 {
 	const void *place = at(base, field->offset);
 	bool has_variable = field->variable_at && *(const bool *)at(base, field->variable_at - 1u);
@@ -115,11 +117,11 @@ static void print_value(const struct schema_field *field, const void *base, stru
 		return;
 	case SCHEMA_OBJECT:
 		text_char(json, '{');
-		schema_print_members(field->object, place, json);
+		print_members(field->object, place, stored, json);
 		text_char(json, '}');
 		return;
 	case SCHEMA_LIST:
-		print_items(field, base, json);
+		print_items(field, base, stored, json);
 		return;
 	case SCHEMA_ANY:
 		text_string(json, *(char *const *)place ? *(char *const *)place : "null");
@@ -130,9 +132,22 @@ static void print_value(const struct schema_field *field, const void *base, stru
 	assert(false); /* such a table is not printed */
 }
 
+static void print_members(const struct schema *schema, const void *base, bool stored, struct text *json)
+{
+	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		if (!field->file_only)
+			print_value(field, base, stored, json_put(json, field->name));
+		else if (stored && field->former && field->print)
+			field->print(at(base, field->offset), json);
+	}
+}
+
 void schema_print_members(const struct schema *schema, const void *base, struct text *json)
 {
-	for (unsigned i = 0; i < schema->count; i++)
-		if (!schema->fields[i].file_only)
-			print_value(&schema->fields[i], base, json_put(json, schema->fields[i].name));
+	print_members(schema, base, false, json);
+}
+
+void schema_print_stored(const struct schema *schema, const void *base, struct text *json)
+{
+	print_members(schema, base, true, json);
 }

@@ -402,8 +402,9 @@ static int check_take_over(const struct gossip *gossip, char *why, size_t why_by
 
 		if (gossip_is_live(member) && gossip_is_outdated(member))
 			return fail_why(-ENOTSUP, why, why_bytes,
-				"node %s runs a release before " GOSSIP_OLDEST_RELEASE ": bring every node to "
-				GOSSIP_OLDEST_RELEASE " first, or stop all nodes and upgrade them together",
+				"node %s runs a release before " GOSSIP_OLDEST_RELEASE
+				": bring every node to " GOSSIP_OLDEST_RELEASE
+				" first, or stop all nodes and upgrade them together",
 				member->is.name);
 	}
 	return 0;

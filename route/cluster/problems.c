@@ -53,7 +53,8 @@ static const struct {
 		"cluster.join has three nodes or more, but fewer than three vote, so no owner node is replaced and one disk can hold the only copy of a deposit. Start all nodes of cluster.join, force out voters that are gone, and add the others.",
 		"Fewer than three nodes voted, as happens while the nodes of a new cluster start one by one."},
 	[PROBLEM_NODE_OUTDATED] = {"node_outdated", 0,
-		"A node runs a release before " GOSSIP_OLDEST_RELEASE ". It counts as dead, though it may still serve and spend, and no node that starts becomes ready. Upgrade it or stop it.",
+		"A node runs a release before " GOSSIP_OLDEST_RELEASE
+		". It counts as dead, though it may still serve and spend, and no node that starts becomes ready. Upgrade it or stop it.",
 		"A node ran a release before " GOSSIP_OLDEST_RELEASE "."},
 };
 

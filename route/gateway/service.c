@@ -226,7 +226,7 @@ static void begin(struct request *request)
 	if (identity != IDENTITY_SETTLED)
 		return;
 	/* A caller who turns out to have no valid key is refused below, before more of the body is read. */
-	request->http->patient = request->route->access != ACCESS_OPEN && !request->settings->http.body_timeout_written;
+	request->http->patient = request->route->access != ACCESS_OPEN && !request->settings->http.fixed_body_timeout_ns;
 	if (CONFIG(CLUSTER) && request->worker->services->residency && forward(request))
 		return;
 	if (!request->route->begin)

@@ -138,10 +138,19 @@ static void derive_streams(struct provider_settings *provider, bool is_at_bedroc
 		provider->kind->streams.ignore_hang_up || is_at_bedrock || (of_host && of_host->streams.ignore_hang_up);
 }
 
+static void derive_timeouts(struct provider_settings *provider)
+{
+	provider->connect_ns = provider->fixed.connect_ns ?: 2 * NS_PER_S;
+	provider->first_token_ns = provider->fixed.first_token_ns ?: 60 * NS_PER_S;
+	provider->idle_ns = provider->fixed.idle_ns ?: 60 * NS_PER_S;
+	provider->total_ns = provider->fixed.total_ns ?: 600 * NS_PER_S;
+}
+
 static void derive_provider(struct settings_load *load, struct provider_settings *provider)
 {
 	struct url_parts parts;
 
+	derive_timeouts(provider);
 	provider->aws_region = provider_aws_region(provider);
 	provider->aws.host_follows_region = provider->aws_region && !provider->base_url;
 	if (!provider->base_url)
@@ -205,6 +214,42 @@ static void derive_drain(struct settings_load *load)
 		load->settings->drain.timeout_ns = 600 * NS_PER_S;
 }
 
+/* Whoever has tuned the breaker wants it to protect the provider. */
+static void derive_breaker(struct routing_features *routing)
+{
+	typeof(routing->breaker) *breaker = &routing->breaker;
+
+	if (breaker->last_resort < 0)
+		breaker->last_resort = !breaker->consecutive_failures && breaker->error_rate_milli < 0 &&
+				       !breaker->min_requests && !breaker->window_ns && !breaker->open_ns;
+	breaker->consecutive_failures = breaker->consecutive_failures ?: 5;
+	breaker->error_rate_milli = breaker->error_rate_milli < 0 ? 500 : breaker->error_rate_milli;
+	breaker->min_requests = breaker->min_requests ?: 20;
+	breaker->window_ns = breaker->window_ns ?: 10 * NS_PER_S;
+	breaker->open_ns = breaker->open_ns ?: 30 * NS_PER_S;
+}
+
+/* A cluster's stored configuration may have the section `webhooks`, which adds to `private_networks`. */
+static void derive_private_networks(struct settings_load *load)
+{
+	struct strings *all = &load->settings->private_networks.allow;
+	const struct strings first = *all;
+	const struct config_node *former = config_member(load->root, "webhooks");
+	char **list;
+
+	if (!former)
+		return;
+	*all = (struct strings){0};
+	schema_read(&load->walk, &private_network_schema, former, former, load->settings);
+	list = config_alloc(load->walk.memory, first.count + all->count + 1, sizeof(*list));
+	if (!list)
+		return;
+	for (unsigned i = 0; i < first.count + all->count; i++)
+		list[i] = i < first.count ? first.list[i] : all->list[i - first.count];
+	*all = (struct strings){.count = first.count + all->count, .list = list};
+	all->compiled = all->count ? networks_compile(all, load->walk.memory) : NULL;
+}
+
 void settings_derive(struct settings_load *load)
 {
 	struct settings *settings = load->settings;
@@ -213,6 +258,10 @@ void settings_derive(struct settings_load *load)
 	derive_listener(load);
 	body_limits_derive(&settings->http, 0, 0); /* a node repeats this for its memory */
 	derive_drain(load);
+	settings->http.body_timeout_ns = settings->http.fixed_body_timeout_ns ?: 30 * NS_PER_S;
+	routing_derive_attempts(&settings->routing);
+	derive_breaker(&settings->routing.more);
+	derive_private_networks(load);
 	derive_plans(load);
 	derive_workspace(load);
 	for (i = 0; i < SECTION_COUNT; i++)

@@ -57,11 +57,11 @@ struct routing_features {
 	uint32_t quality_threshold_milli, max_latency_ms, max_wait_ms, shadow_percent;
 	struct strings allowed_providers, blocked_providers, allowed_models, blocked_models;
 	bool stream_recovery_continue;
-	struct {
-		uint32_t consecutive_failures, error_rate_milli, min_requests;
+	struct { /* Loading replaces each `auto` by what it stands for. */
+		uint32_t consecutive_failures, min_requests;
+		int32_t error_rate_milli;
 		uint64_t window_ns, open_ns;
-		bool last_resort, has_last_resort;
-		bool is_tuned; /* the file has one of the numbers */
+		int8_t last_resort;
 	} breaker;
 	bool hedge;
 	uint32_t hedge_after_percentile;
@@ -100,8 +100,7 @@ struct endpoint_settings {
 	uint64_t request_tokens_max;                                     /* 0: none */
 	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;                  /* -1: none */
 	int64_t unbounded_reserve_nusd;                                  /* as in struct budget_settings */
-	uint32_t reserve_output_tokens;
-	bool reserve_output_set; /* as in struct budget_settings */
+	uint32_t reserve_output_tokens; /* 0: auto */
 	struct cache_overrides cache;
 	unsigned rule_count;
 	struct rule_settings *rules;

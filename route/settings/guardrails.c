@@ -184,9 +184,10 @@ static void prepare_search(struct schema_walk *walk, const struct config_node *n
 			CONFIG(HYPERSCAN) ? "Hyperscan does not work on this machine" : PATTERNS_UNAVAILABLE);
 }
 
-static void finish(struct schema_walk *walk, struct config_report *of_custom, const struct config_node *node,
-	struct guardrails *level)
+void guardrails_finish(struct schema_walk *walk, const struct config_node *node, void *target)
 {
+	struct guardrails *level = target;
+
 	drop_blank(&level->deny_patterns);
 	level->active = guardrails_are_active(level);
 	for (unsigned i = 0; i < level->hook_count; i++)
@@ -195,21 +196,12 @@ static void finish(struct schema_walk *walk, struct config_report *of_custom, co
 		prepare_search(walk, node, "pii_detection_enabled");
 	if (level->pii_responses > 0)
 		prepare_search(walk, node, "pii_responses");
-	if (level->custom_count)
-		read_custom(walk, of_custom, node, level);
+	if (level->custom_count) /* A stored configuration may have any text as a pattern that is not in use. */
+		read_custom(walk,
+			!level->active && !walk->typed && schema_is_stored(walk, node) ? walk->warnings : walk->errors,
+			node, level);
 	if (level->deny_patterns.count)
 		read_denied(walk, node, &level->deny_patterns);
-}
-
-/* Release 0.1.0 accepted any text as a pattern here, and could not enable guardrails. Such a file still loads. */
-void guardrails_finish(struct schema_walk *walk, const struct config_node *node, void *target)
-{
-	finish(walk, walk->typed || guardrails_are_active(target) ? walk->errors : walk->warnings, node, target);
-}
-
-void guardrail_overrides_finish(struct schema_walk *walk, const struct config_node *node, void *target)
-{
-	finish(walk, walk->errors, node, target);
 }
 
 bool guardrails_check_hooks(

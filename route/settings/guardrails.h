@@ -5,14 +5,17 @@
 #include "route/settings/tables.h"
 
 extern const struct schema guardrail_schema, guardrail_override_schema;
-schema_finish guardrails_finish, guardrail_overrides_finish;
+schema_finish guardrails_finish;
 
 /* The schema row for the guardrails of a workspace, a team, a key or an endpoint. */
 #define ROW_GUARDRAILS(s, says)                                                                                        \
-	{                                                                                                              \
-		.name = "guardrails", .type = SCHEMA_OBJECT, .offset = offsetof(s, guardrails), .restricts = true,     \
-		.object = &guardrail_override_schema, .finish = guardrail_overrides_finish, .meaning = (says)          \
-	}
+	{.name = "guardrails",                                                                                         \
+		.type = SCHEMA_OBJECT,                                                                                 \
+		.offset = offsetof(s, guardrails),                                                                     \
+		.restricts = true,                                                                                     \
+		.object = &guardrail_override_schema,                                                                  \
+		.finish = guardrails_finish,                                                                           \
+		.meaning = (says)}
 
 enum pattern_list { PATTERN_LIST_CUSTOM, PATTERN_LIST_DENIED, PATTERN_LISTS };
 extern const char *const pattern_list_names[PATTERN_LISTS];

@@ -7,16 +7,6 @@
 
 const char *const identity_source_names[] = {"oauth2", "aws", "azure", "google", "token_exchange", "user_oauth", NULL};
 
-static const char *const callback_names[] = {"own", NULL};
-
-static bool keep_shared_callback(struct slice text, void *field, struct config_memory *memory)
-{
-	if (!slice_equal(text, SLICE("shared")))
-		return false;
-	*(char **)field = config_copy(memory, text);
-	return true;
-}
-
 enum { PARAMETERS_BYTES_MAX = 2048 };
 
 #define ROW(m, says) ROW_TEXT(#m, struct identity_settings, m, says)
@@ -78,15 +68,8 @@ static const struct schema_field identity_fields[] = {
 		.meaning =
 			"`user_oauth`: more query parameters for the issuer's consent page, at most 2,048 bytes. The "
 			"person's browser sees them, so put no secret here. One that is `\"\"` is not sent."},
-	{.name = "callback",
-		.type = SCHEMA_STRING,
-		MEMBER(struct identity_settings, callback),
-		.names = callback_names,
-		.outdated = &(const struct schema_outdated){keep_shared_callback,
-			"The server has a redirect URI of its own, which its issuer has to know."},
-		.expected = "own, with /oauth/servers/PROJECT/SERVER/callback as the redirect URI at the issuer",
-		.meaning = "`user_oauth`: it has no effect, since each server has its own [redirect "
-			   "URI](accounts.md#redirect-uris)."},
+	{FORMER("callback"), .refusal = "this setting is gone (expected none: the redirect URI is always "
+					"/oauth/servers/PROJECT/SERVER/callback)"},
 	ROW(tenant_id, "`azure`: replaces `AZURE_TENANT_ID`."),
 	ROW(token_file, "`aws`, `azure`: replaces `AWS_WEB_IDENTITY_TOKEN_FILE` or `AZURE_FEDERATED_TOKEN_FILE`."),
 	ROW(profile, "`aws`: replaces `AWS_PROFILE`. Keys and roles in the environment are then ignored."),
@@ -134,7 +117,6 @@ static const struct field_rule {
 	{"resource", .allowed = TOKEN_URL | USER_OAUTH},
 	{"issuer", .allowed = USER_OAUTH},
 	{"parameters", .allowed = USER_OAUTH},
-	{"callback", .allowed = USER_OAUTH},
 	{"tenant_id", .allowed = AZURE},
 	{"token_file", .allowed = AWS | AZURE, .excludes = "client_secret"},
 	{"profile", .allowed = AWS, .excludes = "token_file"},
@@ -228,7 +210,6 @@ void settings_print_server_identity(const void *field, struct text *json)
 	json_put_string(json, "scope", identity->scope);
 	json_put_string(json, "resource", identity->resource);
 	json_put_string(json, "issuer", identity->issuer);
-	json_put_string(json, "callback", identity->callback);
 	if (identity->parameter_count)
 		json_put_object(json, "parameters");
 	for (unsigned i = 0; i < identity->parameter_count; i++)

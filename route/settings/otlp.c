@@ -170,7 +170,7 @@ void settings_complete_otlp(struct settings_load *load)
 	telemetry->exports_traces = true;
 	if (!config_member(node, "otlp_endpoint"))
 		choose_signals(load, node);
-	if (!telemetry->otlp_header && !config_member(node, "otlp_headers") && !variables_name_another_receiver(load))
+	if (!config_member(node, "otlp_headers") && !variables_name_another_receiver(load))
 		take_pairs(load, "OTEL_EXPORTER_OTLP_HEADERS", settings_header_is_valid, &telemetry->otlp_headers,
 			&telemetry->otlp_header_count);
 	if (!config_member(node, "resource_attributes"))

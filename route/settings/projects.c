@@ -146,7 +146,6 @@ static void finish_route(struct settings_load *load, struct http_route_settings 
 				 *methods = config_member(node, "methods");
 
 	route->budget.per_request_nusd = -1;
-	route->budget.reserve_output_tokens = RESERVE_OUTPUT_TOKENS_DEFAULT;
 	derive_urls(load, &route->upstream, route->upstreams.list, route->upstreams.count, true);
 	if (upstreams && upstreams->kind == CONFIG_LIST &&
 		(!upstreams->count || upstreams->count > ROUTE_UPSTREAMS_MAX))

@@ -98,6 +98,7 @@ static void copy_fields(const struct schema_field *part, uint32_t fields, const 
 void section_copy(enum section section, uint32_t fields, const struct settings *from, struct settings *to)
 {
 	copy_fields(section_row(section), fields, (const char *)from, (char *)to);
+	routing_derive_attempts(&to->routing);
 	to->guardrails.active = guardrails_are_active(&to->guardrails);
 }
 

@@ -101,26 +101,25 @@ void settings_warning(
 	va_end(arguments);
 }
 
-static bool is_stored(const struct settings_load *load, const struct config_node *node)
-{
-	return node && load->source && load->source->stored_after_line && node->line > load->source->stored_after_line;
-}
-
 void settings_newer_error(
 	const struct settings_load *load, const struct config_node *node, const char *member, const char *format, ...)
 {
 	va_list arguments;
 
 	va_start(arguments, format);
-	complain(is_stored(load, node) ? load->walk.warnings : load->walk.errors, node, member, format, arguments);
+	complain(schema_is_stored(&load->walk, node) ? load->walk.warnings : load->walk.errors, node, member, format,
+		arguments);
 	va_end(arguments);
 }
 
-static bool may_keep(void *load, const struct schema_field *field, const struct config_node *node)
+static bool may_keep(void *context, const struct schema_field *field, const struct config_node *node)
 {
-	if (is_stored(load, node))
-		settings_warning(load, node, NULL, "%s is no longer valid. %s", field->name, field->outdated->effect);
-	return is_stored(load, node);
+	const struct settings_load *load = context;
+
+	if (!schema_is_stored(&load->walk, node))
+		return false;
+	settings_warning(load, node, NULL, "%s is no longer valid. %s", field->name, field->outdated->effect);
+	return true;
 }
 
 static void fill(struct settings_load *load)
@@ -149,7 +148,8 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 		.lister = lister,
 		.scratch = scratch,
 		.meaning = &loaded->meaning,
-		.walk = {.memory = &loaded->memory, .errors = &errors, .warnings = &warnings, .may_keep = may_keep, .context = &load}};
+		.walk = {.memory = &loaded->memory, .errors = &errors, .warnings = &warnings,
+			.stored_after_line = source.stored_after_line, .may_keep = may_keep, .context = &load}};
 
 	config_report_init(&errors, scratch);
 	config_report_init(&warnings, scratch);

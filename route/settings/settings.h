@@ -39,11 +39,12 @@ struct http_settings {
 	uint64_t max_body_bytes, max_file_bytes;
 	uint64_t max_response_bytes, max_vectors_bytes, call_memory_bytes; /* derived: body_limits.h */
 	uint64_t memory_wait_ns;
-	bool max_body_written, body_timeout_written;
+	bool max_body_written;
 	bool litellm_user_headers;
 	uint32_t max_json_values;
 	/* Of a shard. 0: not set. */
 	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip;
+	uint64_t fixed_body_timeout_ns; /* 0: auto, with which a body may take longer than the derived body_timeout_ns */
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns, keepalive_ns;
 	uint64_t stream_hold_ns;
 	uint64_t overload_delay_ns;
@@ -56,12 +57,18 @@ struct http_settings {
 struct routing_settings {
 	struct strings listable_names; /* globs of the names that a provider's next list may add to the models */
 	char *default_model, *baseline_model;
+	uint32_t fixed_attempts; /* 0: auto, with which some repeats do not count in the derived max_attempts */
 	uint32_t max_attempts, retry_budget_percent;
-	bool fallback_enabled, score_always, max_attempts_written;
+	bool fallback_enabled, score_always;
 	uint32_t retry_pause_ms;
 	struct strings fallback_chain;
 	struct routing_features more;
 };
+
+static inline void routing_derive_attempts(struct routing_settings *routing)
+{
+	routing->max_attempts = routing->fixed_attempts ?: 3;
+}
 
 #define REGION_UNSPECIFIED "unspecified"
 
@@ -75,7 +82,7 @@ struct telemetry_settings {
 	enum metrics_on metrics_on;
 	char *metrics_token; /* NULL: see route/gateway/metrics.h */
 	char *otlp_endpoint; /* NULL: nothing is exported */
-	char *otlp_header, *otlp_ca, *service_name;
+	char *otlp_ca, *service_name;
 	struct named_value *otlp_headers, *resource_attributes;
 	unsigned otlp_header_count, resource_attribute_count;
 	uint64_t otlp_interval_ns;
@@ -147,8 +154,7 @@ struct settings {
 	struct cache_settings cache;
 	struct telemetry_settings telemetry;
 	struct {
-		struct strings allow; /* joined with the next */
-		struct strings older; /* webhooks.allow */
+		struct strings allow;
 	} private_networks;
 	struct {
 		char *url;

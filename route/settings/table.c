@@ -135,14 +135,9 @@ static const struct schema_field http_fields[] = {
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
 		"The timeout for the request line and headers."),
 	{.name = "body_timeout_ms",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, http.body_timeout_ns),
-		PRESENT(struct settings, http.body_timeout_written),
-		.min = 1,
-		.max = 86400000,
-		.unit = 1000000,
-		.fallback = "30000",
-		.meaning = "The timeout for a request's body. Unless it is set, an authenticated body gets "
+		MEMBER(struct settings, http.fixed_body_timeout_ns),
+		AUTO_OR_MS,
+		.meaning = "The timeout for a request's body. `auto` is 30 s, and gives an authenticated body "
 			   "[another second](operations.md#request-bodies) for each 64 kB that has arrived."},
 	ROW_MS("keepalive_timeout_ms", struct settings, http.keepalive_timeout_ns, 1, "75000",
 		"How long an idle connection stays open."),
@@ -201,29 +196,7 @@ static const struct schema http_schema = SCHEMA(http_fields);
 static const struct schema_field private_network_fields[] = {
 	ROW_NETWORKS("allow", struct settings, private_networks.allow, "Their addresses or ranges. Empty: none."),
 };
-static const struct schema private_network_schema = SCHEMA(private_network_fields);
-
-static const struct schema_field webhook_fields[] = {
-	ROW_NETWORKS("allow", struct settings, private_networks.older, "Adds to `private_networks.allow`."),
-};
-static const struct schema webhook_schema = SCHEMA(webhook_fields);
-
-/* `private_networks` has been read, since its row comes first. */
-static void join_allowed_networks(struct schema_walk *walk, const struct config_node *node, void *target)
-{
-	struct settings *settings = target;
-	struct strings *all = &settings->private_networks.allow;
-	const struct strings *more = &settings->private_networks.older;
-	char **list = more->count ? config_alloc(walk->memory, all->count + more->count, sizeof(*list)) : NULL;
-
-	(void)node;
-	if (!list)
-		return;
-	for (unsigned i = 0; i < all->count + more->count; i++)
-		list[i] = i < all->count ? all->list[i] : more->list[i - all->count];
-	*all = (struct strings){.count = all->count + more->count, .list = list};
-	all->compiled = networks_compile(all, walk->memory);
-}
+const struct schema private_network_schema = SCHEMA(private_network_fields);
 
 static const struct schema_field proxy_fields[] = {
 	{.name = "url",
@@ -342,11 +315,7 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("lockout", lockout_schema, "Locks out clients that repeatedly send unknown keys."),
 	ROW_PART("private_networks", private_network_schema,
 		"The [private networks](operations.md#private-addresses) that a URL from the admin API may reach."),
-	{.name = "webhooks",
-		.type = SCHEMA_OBJECT,
-		.object = &webhook_schema,
-		.finish = join_allowed_networks,
-		.meaning = "Another name of `private_networks`."},
+	{FORMER("webhooks"), .refusal = "this section has another name (expected private_networks)"},
 	{.name = "alerts",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct settings, telemetry.alerts),

@@ -1,4 +1,5 @@
 /* Tables: lockout, telemetry, projects with their endpoints. */
+#include "core/json_write.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/projects.h"
 #include "route/settings/template_syntax.h"
@@ -20,29 +21,16 @@ const struct schema lockout_schema = SCHEMA(lockout_fields);
 
 static const char *const metrics_places[] = {"all", "admin", NULL}; /* enum metrics_on */
 
-static bool check_header(struct slice text)
-{
-	struct slice value = text, name = slice_cut(&value, ':');
-
-	return check_name(name) && value.size > 0 && text.size <= 2048;
-}
-
 static const struct schema_field telemetry_fields[] = {
 	ROW_CHECKED("otlp_endpoint", struct settings, telemetry.otlp_endpoint, check_url, EXPECTED_URL, NULL,
 		"An OTLP/HTTP receiver. Unset: `OTEL_EXPORTER_OTLP_ENDPOINT`, or nothing is exported."),
-	{.name = "otlp_header",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, telemetry.otlp_header),
-		.check = check_header,
-		.expected = "NAME: VALUE, at most 2048 bytes",
-		.secret = true,
-		.meaning = "A header for the receiver, such as `Authorization: Bearer TOKEN`."},
+	{FORMER("otlp_header"), .secret = true, .refusal = "this setting is gone (expected otlp_headers: { NAME: VALUE })"},
 	{.name = "otlp_headers",
 		.type = SCHEMA_PAIRS,
 		.offset = offsetof(struct settings, telemetry.otlp_headers),
 		.count_offset = offsetof(struct settings, telemetry.otlp_header_count),
 		.secret = true,
-		.meaning = "Further headers for the receiver. Without any header: `OTEL_EXPORTER_OTLP_HEADERS`."},
+		.meaning = "Headers for the receiver, such as `Authorization`. Unset: `OTEL_EXPORTER_OTLP_HEADERS`."},
 	ROW_TEXT("otlp_ca", struct settings, telemetry.otlp_ca,
 		"PEM file of CA certificates to trust for the receiver. Unset: the system's."),
 	{.name = "otlp_interval_ms",
@@ -122,22 +110,24 @@ static const struct schema_field endpoint_budget_fields[] = {
 };
 static const struct schema endpoint_budget_schema = SCHEMA(endpoint_budget_fields);
 
-/* `said` is the budget's own reserve_output_set. Rows from before that field have the default written out. */
-bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said)
+void reserve_output_print_mark(const void *tokens, struct text *json)
 {
-	if (config_is_null(config_member(budget, "reserve_output_tokens")))
-		return false;
-	if (tokens != RESERVE_OUTPUT_TOKENS_DEFAULT)
-		return true;
-	return config_is_null(config_member(budget, "reserve_output_set")) ? !walk->stored : said;
+	if (*(const uint32_t *)tokens == RESERVE_OUTPUT_TOKENS_DEFAULT)
+		json_put_bool(json, "reserve_output_set", true);
+}
+
+void reserve_output_read_mark(const struct schema_walk *walk, const struct config_node *budget, uint32_t *tokens)
+{
+	const struct config_node *mark = config_member(budget, "reserve_output_set");
+
+	if (*tokens == RESERVE_OUTPUT_TOKENS_DEFAULT &&
+		(config_is_null(mark) ? walk->stored : !slice_equal_nocase(mark->text, SLICE("true"))))
+		*tokens = 0;
 }
 
 static void finish_endpoint_budget(struct schema_walk *walk, const struct config_node *node, void *target)
 {
-	struct endpoint_settings *endpoint = target;
-
-	endpoint->reserve_output_set =
-		reserve_output_is_set(walk, node, endpoint->reserve_output_tokens, endpoint->reserve_output_set);
+	reserve_output_read_mark(walk, node, &((struct endpoint_settings *)target)->reserve_output_tokens);
 }
 
 #define ROW_TEMPLATE(n, m, says)                                                                                       \

@@ -9,10 +9,12 @@ static const char *const bucket_names[] = {"simple", "standard", "complex", NULL
 static const char *const recovery_names[] = {"none", "continue", NULL};
 
 #define ROW_COMPARE(n, says)                                                                                           \
-	{                                                                                                              \
-		.name = #n, .type = SCHEMA_INTEGER, MEMBER(struct comparison_settings, n), .max = INT32_MAX,           \
-		.absent = -1, .meaning = (says)                                                                        \
-	}
+	{.name = #n,                                                                                                   \
+		.type = SCHEMA_INTEGER,                                                                                \
+		MEMBER(struct comparison_settings, n),                                                                 \
+		.max = INT32_MAX,                                                                                      \
+		.absent = -1,                                                                                          \
+		.meaning = (says)}
 
 static const struct schema_field comparison_fields[] = {
 	ROW_COMPARE(gt, "Greater than this."),
@@ -111,14 +113,10 @@ static const struct schema trial_schema = SCHEMA(trial_fields);
 
 static const struct schema_field retry_fields[] = {
 	{.name = "max_attempts",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, routing.max_attempts),
-		PRESENT(struct settings, routing.max_attempts_written),
-		.min = 1,
-		.max = 20,
-		.fallback = "3",
-		.meaning = "The most attempts of a request, including the first. Unless it is set, a [long "
-			   "conversation](routing.md#conversations) may get one more."},
+		MEMBER(struct settings, routing.fixed_attempts),
+		AUTO_OR_UP_TO(20),
+		.meaning = "The most attempts of a request, including the first. `auto` is 3, and may give a [long "
+			   "conversation](routing.md#conversations) one more."},
 	ROW_INT("budget_percent", struct settings, routing.retry_budget_percent, 0, 100, "20",
 		"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
 		"seconds. This limit always allows ten retries in that time. So by default, 200 requests allow 40 "
@@ -130,43 +128,26 @@ static const struct schema_field retry_fields[] = {
 };
 static const struct schema retry_schema = SCHEMA(retry_fields);
 
-#define BREAKER_NUMBER(n, m, d)                                                                                        \
-	.name = (n), MEMBER(struct settings, routing.more.breaker.m),                                                  \
-	PRESENT(struct settings, routing.more.breaker.is_tuned), .fallback = (d)
-#define COUNTED .type = SCHEMA_INTEGER, .min = 1, .max = 1000000
-#define IN_MS .type = SCHEMA_INTEGER, .min = 1, .max = 86400000, .unit = 1000000
+#define BREAKER(n, m) .name = (n), MEMBER(struct settings, routing.more.breaker.m)
 
 static const struct schema_field breaker_fields[] = {
-	{BREAKER_NUMBER("consecutive_failures", consecutive_failures, "5"), COUNTED,
-		.meaning = "This many failures in a row on one worker thread open the breaker."},
-	{BREAKER_NUMBER("error_rate", error_rate_milli, "0.5"), .type = SCHEMA_DECIMAL, .digits = 3, .max = 1000,
-		.meaning = "This share of failures in a window opens the breaker."},
-	{BREAKER_NUMBER("min_requests", min_requests, "20"), COUNTED,
-		.meaning = "The requests that a window needs for `error_rate`."},
-	{BREAKER_NUMBER("window_ms", window_ns, "10000"), IN_MS, .meaning = "That window's length."},
-	{BREAKER_NUMBER("open_ms", open_ns, "30000"), IN_MS,
-		.meaning = "How long it first stays open. Each reopening doubles that, up to 300 s."},
-	{.name = "last_resort",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, routing.more.breaker.last_resort),
-		PRESENT(struct settings, routing.more.breaker.has_last_resort),
-		.fallback = "true",
+	{BREAKER("consecutive_failures", consecutive_failures), AUTO_OR_UP_TO(1000000),
+		.meaning = "This many failures in a row on one worker thread open the breaker. `auto` is 5."},
+	{BREAKER("error_rate", error_rate_milli), .type = SCHEMA_DECIMAL, .digits = 3, .max = 1000, .absent = -1,
+		.fallback = SCHEMA_AUTO, .expected = "auto or 0..1 with at most 3 decimals",
+		.meaning = "This share of failures in a window opens the breaker. `auto` is 0.5."},
+	{BREAKER("min_requests", min_requests), AUTO_OR_UP_TO(1000000),
+		.meaning = "The requests that a window needs for `error_rate`. `auto` is 20."},
+	{BREAKER("window_ms", window_ns), AUTO_OR_MS, .meaning = "That window's length. `auto` is 10 s."},
+	{BREAKER("open_ms", open_ns), AUTO_OR_MS,
+		.meaning = "How long it first stays open. `auto` is 30 s. Each reopening doubles that, up to 300 s."},
+	{BREAKER("last_resort", last_resort), .type = SCHEMA_BOOL, .absent = -1, .fallback = SCHEMA_AUTO,
+		.expected = "auto, true or false",
 		.meaning =
 			"A request that has [no other candidate](routing.md#the-last-candidate) is sent although the "
-			"breaker is open. The default is false if you set another field of the breaker."},
+			"breaker is open. `auto` is true, unless another field of the breaker has a number."},
 };
 static const struct schema breaker_schema = SCHEMA(breaker_fields);
-
-/* Whoever has tuned the breaker wants it to protect the provider. */
-static void finish_breaker(struct schema_walk *walk, const struct config_node *node, void *target)
-{
-	struct routing_features *routing = &((struct settings *)target)->routing.more;
-
-	(void)walk;
-	(void)node;
-	if (routing->breaker.is_tuned && !routing->breaker.has_last_resort)
-		routing->breaker.last_resort = false;
-}
 
 static const struct schema_field hedge_fields[] = {
 	ROW_BOOL("enabled", struct settings, routing.more.hedge, "false",
@@ -213,11 +194,7 @@ static const struct schema_field routing_fields[] = {
 	ROW_NAMES("fallback_chain", struct settings, routing.fallback_chain,
 		"The models to try, in order, after a model's own `fallback`."),
 	ROW_PART("retries", retry_schema, "Limits on retries after a failure."),
-	{.name = "breaker",
-		.type = SCHEMA_OBJECT,
-		.object = &breaker_schema,
-		.finish = finish_breaker,
-		.meaning = "The circuit breaker, which takes a failing deployment out of use."},
+	ROW_PART("breaker", breaker_schema, "The circuit breaker, which takes a failing deployment out of use."),
 	ROW_PART("hedge", hedge_schema, "Hedging, which starts a second attempt when the first is slow."),
 	ROW_ITEMS("rules", SCHEMA_LIST, struct settings, routing.more.rules, routing.more.rule_count, rule_schema,
 		"Rules that choose a model or a priority. The first that matches applies."),

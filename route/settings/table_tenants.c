@@ -84,6 +84,7 @@ static const struct schema_field budget_fields[] = {
 		.max = MODEL_BUDGETS_MAX,
 		.expected = "a list of at most 16 maps { match, monthly_usd }",
 		.meaning = "[Budgets for some models](../budgets.md#model-budgets). A tag's budget has none."},
+	{FORMER("bounds"), .refusal = "only stored rows have this name (expected models)"},
 	ROW_UNLIMITED(struct budget_settings, person_amount_names),
 };
 const struct schema person_budget_schema = SCHEMA(budget_fields);
@@ -112,8 +113,7 @@ static void finish_budget(struct schema_walk *walk, const struct config_node *no
 {
 	struct budget_settings *budget = target;
 
-	budget->reserve_output_set =
-		reserve_output_is_set(walk, node, budget->reserve_output_tokens, budget->reserve_output_set);
+	reserve_output_read_mark(walk, node, &budget->reserve_output_tokens);
 	if (budget->model_count)
 		check_model_budgets(walk, config_member(node, "models"), budget);
 }
@@ -129,7 +129,7 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 	finish_budget(walk, node, target);
 }
 
-/* In JSON the value wins, since a form or a node of an earlier release may set one and leave the list as it was. */
+/* In JSON the value wins, since a form may set one and leave the list as it was. */
 static void settle_unlimited(
 	struct schema_walk *walk, const struct config_node *map, const char *name, uint32_t bit, uint32_t *unlimited)
 {

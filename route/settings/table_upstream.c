@@ -70,25 +70,21 @@ static const struct schema_field credential_fields[] = {
 };
 static const struct schema credential_schema = SCHEMA(credential_fields);
 
-/* A value that the operator wrote applies to every call, so the member `written` tells it from the default. */
-#define ROW_TIMEOUT(n, m, written, d, text) \
-	{.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct provider_settings, m), PRESENT(struct provider_settings, written), \
-	.min = 1, .max = 86400000, .unit = 1000000, .fallback = (d), .meaning = (text)}
+#define ROW_TIMEOUT(n, m, text) {.name = (n), MEMBER(struct provider_settings, fixed.m), AUTO_OR_MS, .meaning = (text)}
 
 static const struct schema_field timeout_fields[] = {
-	ROW_TIMEOUT("connect_ms", connect_ns, written.connect, "2000",
-		"The timeout for connecting. Unless it is set, [the last candidate](routing.md#the-last-candidate) gets 10 s."),
+	ROW_TIMEOUT("connect_ms", connect_ns,
+		"The timeout for connecting. `auto` is 2 s, and 10 s at [the last candidate](routing.md#the-last-candidate)."),
 	ROW_MS("head_ms", struct provider_settings, head_ns, 1, NULL,
 		"The timeout for a non-streaming response's headers. Unset: `total_ms`."),
-	ROW_TIMEOUT("first_token_ms", first_token_ns, written.first_token, "60000",
-		"The timeout for a stream's first content. Unless it is set, [some streams](routing.md#long-answers) and the last candidate get longer."),
-	ROW_TIMEOUT("idle_ms", idle_ns, written.idle, "60000",
-		"The longest pause after the response headers. For a stream with tools or reasoning, the default is "
-		"600 s. A value that you set applies to every call."),
-	ROW_TIMEOUT("total_ms", total_ns, written.total, "600000",
-		"The timeout for the whole request, including earlier attempts. Unless the provider has an hourly price, the "
-		"default starts anew with each attempt, and is two hours at the last candidate and once a stream has delivered "
-		"content. A value that you set applies to every call."),
+	ROW_TIMEOUT("first_token_ms", first_token_ns,
+		"The timeout for a stream's first content. `auto` is 60 s, and longer for [some streams](routing.md#long-answers) and the last candidate."),
+	ROW_TIMEOUT("idle_ms", idle_ns,
+		"The longest pause after the response headers. `auto` is 60 s, and 600 s for a stream with tools or reasoning."),
+	ROW_TIMEOUT("total_ms", total_ns,
+		"The timeout for the whole request, including earlier attempts. `auto` is 600 s. Unless the provider has an hourly "
+		"price, `auto` starts anew with each attempt, and is two hours at the last candidate and once a stream has "
+		"delivered content."),
 };
 static const struct schema timeout_schema = SCHEMA(timeout_fields);
 

@@ -28,6 +28,14 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
 #define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
 
+/* In a row of the numbers from 1 to `hi`, whose default is `auto`. The member is 0 then. */
+#define AUTO_OR_UP_TO(hi)                                                                                              \
+	.type = SCHEMA_INTEGER, .min = 1, .max = (hi), .fallback = SCHEMA_AUTO, .expected = "auto or 1.." #hi
+#define AUTO_OR_MS AUTO_OR_UP_TO(86400000), .unit = 1000000
+
+/* In the row of a field that only earlier releases had. */
+#define FORMER(n) .name = (n), .type = SCHEMA_BOOL, .former = true, .file_only = true
+
 /* A member that points to items, which `table` describes and the member `c` counts. */
 #define MEMBER_ITEMS(s, m, c, table)                                                                                   \
 	MEMBER(s, m), .count_offset = offsetof(s, c), .item_size = sizeof(*((s *)NULL)->m), .object = &(table)
@@ -128,23 +136,26 @@ extern const char *const admin_role_names[], *const prompt_cache_names[];
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .restricts = true, .meaning = (says)            \
 	}
-#define ROWS_RESERVE_OUTPUT(s)                                                                                         \
-	ROW_INT("reserve_output_tokens", s, reserve_output_tokens, 1, 10000000, "1024",                                \
-		"The output tokens that the unspent money must cover for a request without a token limit. If you set " \
-		"them, each answer reserves this many in place of half its limit, except under an exact limit."),      \
-		ROW_BOOL("reserve_output_set", s, reserve_output_set, "false",                                         \
-			"Set by the gateway, to tell an explicit `reserve_output_tokens: 1024` from the default.")
+#define ROWS_RESERVE_OUTPUT(s) \
+	{.name = "reserve_output_tokens", MEMBER(s, reserve_output_tokens), AUTO_OR_UP_TO(10000000), \
+		.meaning = "The output tokens that the unspent money must cover for a request without a token limit, " \
+			   "which are 1024 with `auto`. With a number, each answer also reserves this many in place of " \
+			   "half its limit, except under an exact limit."}, \
+	{FORMER("reserve_output_set"), .offset = offsetof(s, reserve_output_tokens), .print = reserve_output_print_mark}
 #define ROW_UNBOUNDED_RESERVE(s)                                                                                       \
 	ROW_USD("unbounded_reserve_usd", s, unbounded_reserve_nusd,                                                    \
 		"What a request [of unknown cost](../budgets.md#web-search), such as a web search, reserves "          \
 		"besides. 0: it is refused. Unset: the top-level `unbounded_reserve_usd`.")
 #define ROW_TPM_COUNTS_CACHED(s, m)                                                                                    \
 	ROW_BOOL("tpm_counts_cached", s, m, "true", "Counts prompt cache reads in `tpm`.")
-bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
+
+/* Releases up to 0.7.0 stored `auto` as 1024. So rows mark a chosen 1024 by the member `reserve_output_set`. */
+schema_print reserve_output_print_mark;
+void reserve_output_read_mark(const struct schema_walk *walk, const struct config_node *budget, uint32_t *tokens);
 
 void user_settings_derive(struct user_settings *users); /* `header` and `required`, from what was written */
 
-extern const struct schema alert_webhook_schema;
+extern const struct schema private_network_schema, alert_webhook_schema;
 #define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \

@@ -29,7 +29,7 @@ struct identity_settings {
 	char *tenant_id, *client_id, *client_secret, *token_file;
 	char *profile, *role_arn, *external_id, *session_name;
 	char *credentials_file, *credentials_json;
-	char *issuer, *callback;
+	char *issuer;
 	struct named_value *parameters;
 	unsigned parameter_count;
 	const struct proxy_rules *proxy_rules; /* those of all calls, even if the provider has its own */

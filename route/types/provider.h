@@ -56,9 +56,9 @@ static inline bool credential_signs(const struct credential_settings *credential
 
 enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_REFUSE };
 
-/* Which timeouts the operator has set. Some streams get more than the default of the others. */
-struct written_timeouts {
-	bool connect, first_token, idle, total;
+/* The timeouts that apply to every call. 0: auto, which gives some calls longer. */
+struct fixed_timeouts {
+	uint64_t connect_ns, first_token_ns, idle_ns, total_ns;
 };
 
 struct aws_settings {
@@ -78,8 +78,9 @@ struct provider_settings {
 	const struct provider_kind *kind;
 	unsigned credential_count;
 	struct credential_settings *credentials;
-	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
-	struct written_timeouts written;
+	struct fixed_timeouts fixed;
+	uint64_t connect_ns, first_token_ns, idle_ns, total_ns; /* derived: those of an ordinary call */
+	uint64_t head_ns;                                       /* 0: total_ns */
 	bool optional, drop_logprobs;
 	enum unknown_fields unknown_fields;
 	unsigned header_count;
@@ -109,7 +110,7 @@ struct provider_settings {
 /* The timeout for connecting where no other candidate is left. */
 static inline uint64_t provider_last_connect_ns(const struct provider_settings *provider)
 {
-	return provider->written.connect ? provider->connect_ns : UINT64_C(10000000000);
+	return provider->fixed.connect_ns ? provider->connect_ns : UINT64_C(10000000000);
 }
 
 #endif

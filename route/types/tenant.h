@@ -39,9 +39,8 @@ enum { MODEL_BUDGETS_MAX = 16 };
 struct budget_settings { /* -1: none */
 	int64_t nusd[BUDGET_WINDOWS], per_request_nusd;
 	int64_t unbounded_reserve_nusd; /* negative: the top-level setting holds; 0: none */
-	uint32_t reserve_output_tokens;
-	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
-	uint32_t unlimited;      /* as in the limits, for the windows, per_request_nusd and the models */
+	uint32_t reserve_output_tokens; /* 0: auto */
+	uint32_t unlimited;             /* as in the limits, for the windows, per_request_nusd and the models */
 	unsigned model_count;
 	struct model_budget_settings *models;
 	char *time_zone; /* NULL: UTC */
@@ -53,14 +52,6 @@ static inline bool budget_is_set(const struct budget_settings *budget)
 }
 
 enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
-
-/* Returns reserve_output_tokens if it was set explicitly, else 0. */
-static inline uint32_t budget_set_output_tokens(const struct budget_settings *budget)
-{
-	bool is_set = budget->reserve_output_set || budget->reserve_output_tokens != RESERVE_OUTPUT_TOKENS_DEFAULT;
-
-	return is_set ? budget->reserve_output_tokens : 0;
-}
 
 struct tag_budget_settings {
 	char *tag; /* "name=value", as in X-Gateway-Tags */

@@ -220,8 +220,8 @@ static void print_details(const struct request *request, const struct model_sett
 	json_put_string(json, "vendor", vendor_names[deployment->traits.vendor]);
 	json_put_bool(json, "reasons", deployment->traits.thinking > THINKING_NEVER);
 	json_put_bool(json, "lacks_prompt_cache", deployment->traits.lacks_prompt_cache);
-	json_put_u64_or_null(json, "idle_ms", provider->written.idle ? provider->idle_ns / NS_PER_MS : 0);
-	json_put_u64_or_null(json, "total_ms", provider->written.total ? provider->total_ns / NS_PER_MS : 0);
+	json_put_u64_or_null(json, "idle_ms", provider->fixed.idle_ns / NS_PER_MS);
+	json_put_u64_or_null(json, "total_ms", provider->fixed.total_ns / NS_PER_MS);
 	text_char(json, '}');
 }
 

@@ -131,15 +131,6 @@ struct config_node *draft_read_body(struct draft *d)
 	return tree && respell(d, tree) ? tree : NULL;
 }
 
-/* Whoever names these tokens sets them, also to the default. Both nodes are owners of a budget, or NULL. */
-static void forget_reserve_output_set(const struct config_node *tree, const struct config_node *patch)
-{
-	struct config_node *budget = (struct config_node *)(uintptr_t)config_member(tree, "budget");
-
-	if (budget && config_member(config_member(patch, "budget"), "reserve_output_tokens"))
-		json_config_take(budget, "reserve_output_set");
-}
-
 /* What a patch says of a field of a person's budget or limits replaces both its value and its place in `unlimited`. */
 static void forget_unlimited(const struct config_node *owner, const struct config_node *patch, const char *name)
 {
@@ -166,8 +157,6 @@ void draft_merge(struct config_node *tree, const struct config_node *patch)
 		forget_unlimited(tree, patch, inherited[i]);
 		forget_unlimited(config_member(tree, "users"), config_member(patch, "users"), inherited[i]);
 	}
-	forget_reserve_output_set(tree, patch);
-	forget_reserve_output_set(config_member(tree, "users"), config_member(patch, "users"));
 	json_config_merge(tree, patch);
 }
 
@@ -527,12 +516,9 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	return false;
 }
 
-static bool guard_webhook(struct draft *d, const char *param, const char *url, const char *url_before, bool *guarded)
+static bool guard_webhook(struct draft *d, const char *param, const char *url, const char *url_before)
 {
-	if (draft_same_text(url, url_before))
-		return true;
-	*guarded = true;
-	if (webhook_url_is_allowed(&draft_settings(d)->private_networks.allow, url))
+	if (draft_same_text(url, url_before) || webhook_url_is_allowed(&draft_settings(d)->private_networks.allow, url))
 		return true;
 	return draft_refuse(d, 400, SLICE("invalid_value"), param,
 		"%s: the address is private (expected a public one, or one in private_networks.allow of the "
@@ -547,13 +533,13 @@ bool draft_guard_webhooks(struct draft *d, struct tenant *after, const void *ite
 
 	if (after->kind == TENANT_TEAM)
 		return guard_webhook(d, "alerts.webhook_url", after->item.team.alerts.webhook_url,
-			team ? team->alerts.webhook_url : NULL, &(bool){true});
+			team ? team->alerts.webhook_url : NULL);
 	if (after->kind != TENANT_WORKSPACE)
 		return true;
 	return guard_webhook(d, "alerts.webhook_url", after->item.workspace.alert_webhook_url,
-		       before ? before->alert_webhook_url : NULL, &after->meta.alert_guarded) &&
+		       before ? before->alert_webhook_url : NULL) &&
 	       guard_webhook(d, "auto_reload.webhook_url", after->item.workspace.auto_reload_webhook_url,
-		       before ? before->auto_reload_webhook_url : NULL, &after->meta.auto_reload_guarded);
+		       before ? before->auto_reload_webhook_url : NULL);
 }
 
 /* Receipts and counters name a key's workspace, its secret tells its environment, and others refer to ids. */

@@ -171,10 +171,8 @@ static void lay_budget(struct person_terms *terms, enum person_source source, co
 	}
 	if (over->unbounded_reserve_nusd >= 0)
 		terms->budget.unbounded_reserve_nusd = over->unbounded_reserve_nusd;
-	if (budget_set_output_tokens(over)) {
+	if (over->reserve_output_tokens)
 		terms->budget.reserve_output_tokens = over->reserve_output_tokens;
-		terms->budget.reserve_output_set = true;
-	}
 	lay_models(terms, source, over);
 	terms->has_budget_in_team |= source == SOURCE_OWN_IN_TEAM;
 	terms->budget_source = SOURCE_NONE;

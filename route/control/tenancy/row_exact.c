@@ -32,7 +32,7 @@ void row_exact_print_key(const struct key_settings *key, struct text *json)
 	struct key_settings listed = *key;
 
 	listed.scopes &= SCOPES_FIRST_NINE;
-	schema_print_members(tenant_shapes[TENANT_KEY].schema, &listed, json);
+	schema_print_stored(tenant_shapes[TENANT_KEY].schema, &listed, json);
 	if (key->scopes != scopes_implied_by(listed.scopes))
 		text_format(json, "},\"exact\":{\"scopes\":%u", (unsigned)key->scopes);
 }
@@ -71,9 +71,9 @@ static void print_bound_row(const struct admin_token_settings *token, struct tex
 {
 	const struct bound_row exact = {token->expires_at_ns, token->bounds.births};
 
-	schema_print_members(tenant_shapes[TENANT_TOKEN].schema, token, json);
+	schema_print_stored(tenant_shapes[TENANT_TOKEN].schema, token, json);
 	text_literal(json, "},\"exact\":{");
-	schema_print_members(&bound_schema, &exact, json);
+	schema_print_stored(&bound_schema, &exact, json);
 }
 
 /*
@@ -111,7 +111,7 @@ static void print_person_row(const struct person_settings *person, struct text *
 		if (i < person_patch_schema.count
 				? is_set[i]
 				: person_schema.fields[i].type != SCHEMA_OBJECT || person_has_afterwards(person))
-			schema_print_members(&(struct schema){&person_schema.fields[i], 1}, person, json);
+			schema_print_stored(&(struct schema){&person_schema.fields[i], 1}, person, json);
 }
 
 /* A form sends `routing` even if all its fields are empty. */
@@ -125,10 +125,8 @@ static bool has_preferences(const struct routing_preferences *routing)
 		       routing->blocked_models.count || routing->fallback_chain.count);
 }
 
-/*
- * Release 0.6.0 would send a team's data unmasked, or to a blocked provider, so these two settings are critical. The
- * list never changes, and the row has each only while it sets something, so any merge of two nodes' changes is safe.
- */
+/* Its guardrails and its routing cost each call time once they are given, so the row has them only if they set
+ * something. */
 static void print_team_row(const struct tenant *tenant, struct text *json)
 {
 	const struct team_settings *team = &tenant->item.team;
@@ -141,27 +139,8 @@ static void print_team_row(const struct tenant *tenant, struct text *json)
 				(field->offset == offsetof(struct team_settings, routing) && !has_routing);
 
 		if (!is_unset || tenant->meta.unknown.path[0]) /* it may hold a setting of a newer release */
-			schema_print_members(&(struct schema){field, 1}, team, json);
+			schema_print_stored(&(struct schema){field, 1}, team, json);
 	}
-	if (has_guardrails || has_routing)
-		text_literal(json, ",\"" UNKNOWN_CRITICAL "\":[\"guardrails\",\"routing\"]");
-}
-
-/*
- * Release 0.6.0 cannot read a row in which a person's budget has `models`, and would miss all later changes of it. It
- * keeps a member that it does not know, so rows call that list `bounds`. They have it even if it is empty, or the
- * earlier list would be restored like any unknown member.
- */
-static void rename_models(enum tenant_kind kind, struct text *json, size_t from)
-{
-	const struct slice owner = kind == TENANT_PERSON ? SLICE("\"budget\":{") : SLICE("\"users\":{");
-	const struct slice shown = SLICE("\"models\":["), stored = SLICE("\"bounds\":[");
-	char *at = json->full ? NULL : memmem(json->data + from, json->size - from, owner.data, owner.size);
-
-	if (at)
-		at = memmem(at, (size_t)(json->data + json->size - at), shown.data, shown.size);
-	if (at)
-		memcpy(at, stored.data, stored.size);
 }
 
 static bool has_persons_budget(enum tenant_kind kind)
@@ -192,8 +171,6 @@ void row_exact_find_models(enum tenant_kind kind, struct config_node *settings)
 
 void row_exact_print(const struct tenant *tenant, struct text *json)
 {
-	const size_t from = json->size;
-
 	if (tenant->kind == TENANT_KEY)
 		row_exact_print_key(&tenant->item.key, json);
 	else if (tenant->kind == TENANT_TOKEN && admin_bounds_ids(&tenant->item.token.bounds)->count)
@@ -203,12 +180,10 @@ void row_exact_print(const struct tenant *tenant, struct text *json)
 	else if (tenant->kind == TENANT_TEAM)
 		print_team_row(tenant, json);
 	else
-		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
-	if (has_persons_budget(tenant->kind))
-		rename_models(tenant->kind, json, from);
+		schema_print_stored(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	if (tenant->kind == TENANT_PERSON && tenant->item.person.disabled_by) {
 		text_literal(json, "},\"exact\":{");
-		schema_print_members(&person_exact_schema, &tenant->item.person, json);
+		schema_print_stored(&person_exact_schema, &tenant->item.person, json);
 	}
 }
 

@@ -52,6 +52,22 @@ static void read_values(struct stored_section *stored, const struct config_node 
 	stored->outdated = reading.found;
 }
 
+/* A section is stored as it was written, and release 0.7.0 reads null where it cannot read `auto`. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static void replace_auto(const struct schema *schema, const struct config_node *map)
+{
+	for (struct config_entry *entry = map->kind == CONFIG_MAP ? map->first : NULL; entry; entry = entry->next) {
+		const struct schema_field *field = schema_find(schema, entry->key->text);
+
+		if (field && field->type == SCHEMA_OBJECT) {
+			replace_auto(field->object, entry->value);
+		} else if (field && schema_says_auto(field, entry->value)) {
+			entry->value->text = SLICE("null");
+			entry->value->plain = true;
+		}
+	}
+}
+
 static struct stored_section *read_section(
 	enum section section, const struct config_node *tree, struct outdated_reading reading)
 {
@@ -63,6 +79,7 @@ static struct stored_section *read_section(
 	stored->section = section;
 	config_memory_init(&stored->memory, MEMORY_BYTES_MAX);
 	read_values(stored, tree, reading);
+	replace_auto(section_row(section)->object, tree);
 	stored->json = config_print_json(tree, &stored->memory);
 	if (stored->memory.failed)
 		stored_section_give(&stored);

@@ -372,8 +372,8 @@ static const struct schema_field meta_fields[] = {
 	ROW_SHA256("secret_sha256", secret_sha256),
 	ROW_SHA256("previous_sha256", previous_sha256),
 	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
-	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
-	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
+	{FORMER("alert_guarded")},
+	{FORMER("auto_reload_guarded")},
 	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* from here on */
 	ROW_TEXT("maker", struct tenant_meta, maker), /* a row may end */
 	ROW_TEXT("maker_name", struct tenant_meta, maker_name),

@@ -43,7 +43,6 @@ struct tenant_meta {
 	uint8_t secret_sha256[32], previous_sha256[32];
 	char *secret_prefix;                     /* what people may see of it */
 	char *maker, *maker_name;                /* of a key that an admin made who signed in; else NULL */
-	bool alert_guarded, auto_reload_guarded; /* nodes of 0.6.0 guard a webhook only if its row says so */
 	int32_t ungranted_weight;                /* a key's */
 	struct unknown_settings unknown;         /* found when the row was read, and no member of it */
 };

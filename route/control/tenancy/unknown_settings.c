@@ -111,8 +111,6 @@ void unknown_settings_print_map(
 		json_put_key(out, json_key(json, at));
 		if (field)
 			unknown_settings_print_value(json, field, at, kept, out);
-		else if (kept != JSON_NONE && slice_equal(json_key(json, at), SLICE(UNKNOWN_CRITICAL)))
-			text_add(out, json_raw(json, kept)); /* a newer release may have listed more */
 		else
 			text_add(out, json_raw(json, at));
 	}

@@ -180,8 +180,7 @@ static bool bind_endpoint(struct limit_binding *b, const char *project, const st
 	const struct budget_settings budget = {.nusd = BUDGET_AMOUNTS(endpoint->nusd),
 		.per_request_nusd = endpoint->per_request_nusd,
 		.unbounded_reserve_nusd = endpoint->unbounded_reserve_nusd,
-		.reserve_output_tokens = endpoint->reserve_output_tokens,
-		.reserve_output_set = endpoint->reserve_output_set};
+		.reserve_output_tokens = endpoint->reserve_output_tokens};
 	char memory[NAME_BYTES_MAX] = {0};
 	struct text name = text_over(memory, sizeof(memory) - 1);
 

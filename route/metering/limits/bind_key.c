@@ -247,7 +247,7 @@ static void take_for_told(const struct limit_binding *b, const struct budget_sco
 static void note_budget(struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
 {
 	if (!subject->has_budget)
-		subject->reserve_output_tokens = budget_set_output_tokens(budget);
+		subject->reserve_output_tokens = budget->reserve_output_tokens;
 	subject->has_budget = true;
 	limit_note_reserve(subject, place, budget);
 	limit_note_per_request(subject, place, budget->per_request_nusd);
@@ -381,7 +381,7 @@ bool limit_bind_caller(struct limit_binding *b)
 		subject->budgets[subject->budget_count] = (struct budget_scope){
 			.place = BUDGET_BALANCE, .balance = subject->balance->meter, .kept = subject->balance->kept};
 	if (!subject->has_budget)
-		subject->reserve_output_tokens = budget_set_output_tokens(&b->workspace->budget);
+		subject->reserve_output_tokens = b->workspace->budget.reserve_output_tokens;
 	subject->key = b->key;
 	subject->workspace = b->workspace;
 	subject->owner = limit_owner_of_workspace(b->book, b->key->workspace);

@@ -89,7 +89,7 @@ static void add_bound(struct limit_subject *joined, const struct budget_scope *p
 	joined->budgets[joined->budget_count + 1] = joined->budgets[joined->budget_count]; /* the balance */
 	joined->budgets[joined->budget_count++] = bound;
 	if (!joined->has_budget)
-		joined->reserve_output_tokens = budget_set_output_tokens(parent->settings);
+		joined->reserve_output_tokens = parent->settings->reserve_output_tokens;
 	joined->has_budget = true;
 }
 

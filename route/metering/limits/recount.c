@@ -20,8 +20,8 @@ void limit_recount_add(struct limit_book *book, const struct settings *settings,
 	uint64_t longest_ns = 0;
 
 	for (unsigned i = 0; i < settings->provider_count; i++)
-		longest_ns = MAX(longest_ns, settings->providers[i].written.total ? settings->providers[i].total_ns
-										  : LONG_STREAM_S * NS_PER_S);
+		longest_ns = MAX(longest_ns, settings->providers[i].fixed.total_ns ? settings->providers[i].total_ns
+										   : LONG_STREAM_S * NS_PER_S);
 	if (!entry->recount.until_ns) {
 		list_append(&book->recounts.entries, &entry->recount.link);
 		book->recounts.count++;

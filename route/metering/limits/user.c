@@ -362,7 +362,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 	own.unbounded_reserve_nusd = budget->unbounded_reserve_nusd;
 	own.per_request_nusd = budget->per_request_nusd;
 	own.per_request_place = BUDGET_USER;
-	own.reserve_output_tokens = budget_set_output_tokens(budget);
+	own.reserve_output_tokens = budget->reserve_output_tokens;
 	if (own.has_budget)
 		limit_note_reserve(&own, BUDGET_USER, budget);
 	if (watched & USER_VARIES && watched & USER_WINDOWS & ~user_windows_of(budget->nusd))

@@ -72,8 +72,6 @@ static bool copy_text(char to[static TEXT_BYTES], const char *prefix, const char
 
 static void write_headers(struct text *lines, const struct telemetry_settings *settings)
 {
-	if (settings->otlp_header)
-		text_format(lines, "%s\r\n", settings->otlp_header);
 	for (unsigned i = 0; i < settings->otlp_header_count; i++)
 		text_format(lines, "%s: %s\r\n", settings->otlp_headers[i].name, settings->otlp_headers[i].value);
 }

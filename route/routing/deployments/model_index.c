@@ -107,9 +107,9 @@ static bool is_callable(const struct model_index *index, const struct model_sett
 /*
  * A name that its provider cannot have yields to any other.
  *
- * A prompt for a model on one's own server should not go to a cloud because of the catalog's guess. But what release
- * 0.1.1 accepted has to route as it did, so only clouds that it lacked yield. They also leave an earlier server its
- * names without a tag.
+ * A prompt for a model on one's own server should not go to a cloud because of the catalog's guess. But the first
+ * model in the file wins, as the manual says, unless its cloud also serves open weights and so `yields_names`. Such a
+ * cloud also leaves an earlier server its names without a tag.
  */
 static bool takes_plain_name(
 	const struct model_index *index, const struct model_settings *model, const struct model_settings *holder)

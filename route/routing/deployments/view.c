@@ -171,7 +171,7 @@ struct deployment_view *deployment_view_make(struct deployments *deployments, co
 	view->breaker_is_last_resort = settings->routing.more.breaker.last_resort;
 	view->rules = (struct breaker_rules){
 		.consecutive_failures = settings->routing.more.breaker.consecutive_failures,
-		.error_rate_milli = settings->routing.more.breaker.error_rate_milli,
+		.error_rate_milli = (uint32_t)settings->routing.more.breaker.error_rate_milli,
 		.min_requests = settings->routing.more.breaker.min_requests,
 		.window_ns = settings->routing.more.breaker.window_ns,
 		.open_ns = settings->routing.more.breaker.open_ns,

@@ -28,7 +28,7 @@ bool candidate_reasons_for_minutes(const struct candidate *candidate)
 /* An image takes minutes too. A first-token timeout that the operator set applies to every model. */
 static bool may_be_silent(const struct attempt *attempt)
 {
-	return !attempt->candidate->provider->written.first_token &&
+	return !attempt->candidate->provider->fixed.first_token_ns &&
 	       (candidate_reasons_for_minutes(attempt->candidate) || payload_wants_images(attempt->payload));
 }
 
@@ -68,7 +68,7 @@ static bool is_patient(const struct attempt *attempt)
 static bool has_first_token_timeout(const struct attempt *attempt)
 {
 	return attempt->payload->stream && !may_be_silent(attempt) &&
-	       (attempt->candidate->provider->written.first_token || !is_patient(attempt));
+	       (attempt->candidate->provider->fixed.first_token_ns || !is_patient(attempt));
 }
 
 static bool has_tools(const struct payload *payload)
@@ -88,7 +88,7 @@ static bool may_begin_with_whole_call(const struct attempt *attempt)
 {
 	const struct provider_settings *provider = attempt->candidate->provider;
 
-	return provider->kind->streams.hold_tool_calls && !provider->written.first_token && may_take_long(attempt) &&
+	return provider->kind->streams.hold_tool_calls && !provider->fixed.first_token_ns && may_take_long(attempt) &&
 	       has_tools(attempt->payload);
 }
 
@@ -104,7 +104,7 @@ static uint64_t idle_timeout_ns(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 
-	if (may_take_long(attempt) && !candidate->provider->written.idle &&
+	if (may_take_long(attempt) && !candidate->provider->fixed.idle_ns &&
 		(has_tools(attempt->payload) || may_reason(candidate) || payload_wants_images(attempt->payload)))
 		return LONG_SILENCE_NS;
 	return candidate->provider->idle_ns;
@@ -113,7 +113,7 @@ static uint64_t idle_timeout_ns(const struct attempt *attempt)
 /* A provider with an hourly price keeps its total_ms, since budgets reserve the cost of that time. */
 static bool has_fixed_total(const struct provider_settings *provider)
 {
-	return provider->written.total || provider->gpu_price_per_hour_nusd;
+	return provider->fixed.total_ns || provider->gpu_price_per_hour_nusd;
 }
 
 static uint64_t longest_total_ns(const struct provider_settings *provider)
@@ -166,11 +166,11 @@ static void bound_silence(const struct attempt *attempt, struct http_timeouts *t
 
 	if (!attempt->options.last && sends_head_at_once(candidate))
 		timeouts->head_ns = provider->first_token_ns;
-	if (!is_patient(attempt) || (is_silent && provider->written.total))
+	if (!is_patient(attempt) || (is_silent && provider->fixed.total_ns))
 		return;
 	if (!timeouts->head_ns)
 		timeouts->head_ns = LONG_SILENCE_NS;
-	timeouts->idle_ns = provider->written.idle && !is_silent ? provider->idle_ns : LONG_SILENCE_NS;
+	timeouts->idle_ns = provider->fixed.idle_ns && !is_silent ? provider->idle_ns : LONG_SILENCE_NS;
 }
 
 struct http_timeouts timeouts_of(const struct attempt *attempt)
@@ -204,7 +204,7 @@ static uint64_t overdue_after_ns(const struct attempt *attempt)
 		return provider->first_token_ns;
 	if (attempt->payload->stream && !may_be_silent(attempt))
 		return first_token_timeout_ns(attempt);
-	return provider->written.total || (provider->head_ns && !attempt->payload->stream) ? 0 : provider->total_ns;
+	return provider->fixed.total_ns || (provider->head_ns && !attempt->payload->stream) ? 0 : provider->total_ns;
 }
 
 void timeouts_await_first_token(struct attempt *attempt)
@@ -292,7 +292,7 @@ static uint64_t end_patience(struct attempt *attempt)
 	const struct provider_settings *provider = attempt->candidate->provider;
 	struct timers *timers = request_timers(attempt->request);
 
-	if (!attempt->payload->stream || provider->written.first_token || attempt->committed)
+	if (!attempt->payload->stream || provider->fixed.first_token_ns || attempt->committed)
 		return 0;
 	if (!has_first_token_timeout(attempt)) {
 		attempt->http.timeouts.idle_ns = 0;

@@ -66,7 +66,7 @@ static bool take(struct intake *intake, struct slice piece)
 
 	/* It gives way like any slow upload, and does so again if a pause or a new window has let it go on. */
 	call->base.body.arriving_since_ns = request->received_ns;
-	request->http->patient = !request->settings->http.body_timeout_written;
+	request->http->patient = !request->settings->http.fixed_body_timeout_ns;
 	intake->received_bytes += piece.size;
 	if (intake->received_bytes > request->settings->http.max_file_bytes)
 		return refuse_size(call);

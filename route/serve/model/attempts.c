@@ -600,7 +600,7 @@ void attempts_reorder(struct model_call *call, const struct candidate *failed, c
 	if (failure->try_same_again)
 		call->attempts.excused_count += failure->kind != FAILURE_CREDENTIAL;
 	else if (failed->skipped_for && !call->plan.candidates[0].skipped_for) /* it costs the others no repeat */
-		call->attempts.excused_count += !call->request->settings->routing.max_attempts_written;
+		call->attempts.excused_count += !call->request->settings->routing.fixed_attempts;
 }
 
 static void note_failure(struct model_call *call, const struct attempt *attempt)

@@ -63,7 +63,7 @@ bool repeat_may_stay(const struct model_call *call)
 {
 	if (call->attempts.next_candidate != 1 || !call_next_candidate(call) || call_next_candidate(call)->last_resort)
 		return false;
-	return !call->request->settings->routing.max_attempts_written ||
+	return !call->request->settings->routing.fixed_attempts ||
 	       call_attempts_left(call) >= (int)call->plan.candidate_count;
 }
 
@@ -75,8 +75,7 @@ void repeat_stay(struct model_call *call)
 
 void repeat_count_stay(struct model_call *call)
 {
-	call->attempts.excused_count +=
-		!call->attempts.has_stayed && !call->request->settings->routing.max_attempts_written;
+	call->attempts.excused_count += !call->attempts.has_stayed && !call->request->settings->routing.fixed_attempts;
 	call->attempts.has_stayed = true;
 }
 

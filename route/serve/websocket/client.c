@@ -188,7 +188,7 @@ static void take_event(struct client_socket *client, const struct websocket_even
 static void begin_message(struct call *call)
 {
 	call->body.arriving_since_ns = request_now_ns(call->request);
-	call->request->http->patient = !call->request->settings->http.body_timeout_written;
+	call->request->http->patient = !call->request->settings->http.fixed_body_timeout_ns;
 }
 
 static bool reads(const struct client_socket *client)

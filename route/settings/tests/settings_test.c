@@ -61,7 +61,7 @@ static void test_defaults(void **state)
 	assert_string_equal(workspace->id, "default");
 	assert_string_equal(workspace->plan, "enterprise");
 	assert_int_equal(workspace->budget.nusd[BUDGET_DAILY], -1);
-	assert_int_equal(workspace->budget.reserve_output_tokens, 1024);
+	assert_int_equal(workspace->budget.reserve_output_tokens, 0);
 	assert_int_equal(workspace->receipts_days, 90);
 	assert_int_equal(workspace->audit_days, 365);
 	assert_true(workspace->conversation_store);

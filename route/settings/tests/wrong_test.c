@@ -164,7 +164,6 @@ static const struct wrong wrong_parts[] = {
 	{"cluster: { enabled: true }", "1:21: enabled needs CONFIG_CLUSTER"},
 #endif
 	{"cluster: { join: [nowhere] }", "1:19: join: \"nowhere\" is invalid (expected HOST:PORT)"},
-	{"telemetry: { otlp_header: token }", "1:27: "},
 	{"projects: [{ id: x, endpoints: [{ slug: a/b }] }]", "1:41: slug: \"a/b\" is invalid"},
 	{"projects: [{ id: x, endpoints: [{ slug: s }, { slug: s }] }]", "1:32: slug \"s\" appears twice"},
 	{"projects: [{ id: x, endpoints: [{ slug: s, model: nn }] }]", "1:51: there is no model \"nn\""},

@@ -90,7 +90,7 @@ static void add_descendants(struct page *page, struct table *table)
 	for (unsigned i = 0; i < table->schema->count; i++) {
 		const struct schema_field *field = &table->schema->fields[i];
 
-		if (!or_empty(field->meaning)[0])
+		if (!field->former && !or_empty(field->meaning)[0])
 			text_format(
 				page->problems, "%s: the row of \"%s\" has no meaning\n", table->title, field->name);
 		if (field->object && !find_table(page, field->object))
@@ -116,7 +116,7 @@ static bool prints_row(const struct page *page, const struct table *table, const
 
 static bool is_shared(const struct page *page, const struct table *base, const struct schema_field *field)
 {
-	return !has_section(page, field) && prints_row(page, base, field);
+	return !field->former && !has_section(page, field) && prints_row(page, base, field);
 }
 
 static unsigned count_shared(const struct page *page, const struct table *table, const struct table *base)
@@ -221,7 +221,7 @@ static void print_type(struct page *page, const struct schema_field *field)
 		text_literal(page->out, "choice"); /* its meaning links to the page that describes the rows */
 	} else if (field->type == SCHEMA_PAIRS) {
 		text_literal(page->out, "map of strings");
-	} else if (field->type == SCHEMA_BOOL) {
+	} else if (field->type == SCHEMA_BOOL && !field->expected) {
 		text_literal(page->out, "boolean");
 	} else if (term) {
 		text_string(page->out, is_word_list(field) ? "list of " : "");
@@ -269,7 +269,7 @@ static void print_rows(struct page *page, const struct table *table)
 	for (unsigned i = 0; i < table->schema->count; i++) {
 		const struct schema_field *field = &table->schema->fields[i];
 
-		if (has_section(page, field) || is_shared(page, table->base, field))
+		if (field->former || has_section(page, field) || is_shared(page, table->base, field))
 			continue;
 		text_format(page->out, "%s| `%s` | ", head, field->name);
 		print_type(page, field);

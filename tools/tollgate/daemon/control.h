@@ -23,8 +23,8 @@ struct control {
 	char admin_url[LISTENER_URL_BYTES]; /* likewise: a reload changes the settings, but not the sockets */
 	unsigned shard_count, activated_count;
 	bool takes_over, inherits_accounts;
-	bool must_drain;         /* set in a retired process when the whole gateway stops */
-	bool failed;             /* the store was released, and no process has it */
+	bool must_drain; /* set in a retired process when the whole gateway stops */
+	bool failed;     /* the store was released, and no process has it */
 	struct gateway_sockets sockets;
 	struct cluster_sockets cluster_sockets; /* from the predecessor, for the cluster to take over */
 	struct systemd systemd;

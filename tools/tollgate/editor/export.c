@@ -92,21 +92,17 @@ static void write_variable(struct export_job *job, const char *path, const char 
 
 /* ---- maps and lists ---- */
 
-/* A stored budget says by reserve_output_set that its tokens were written. The file says that by writing them. */
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as the tables */
-static bool is_needed(struct export_job *job, const struct schema *siblings, struct setting setting)
+static bool is_needed(struct export_job *job, struct setting setting)
 {
-	const struct schema_field *field = setting.field, *mark = schema_find(siblings, SLICE("reserve_output_set"));
+	const struct schema_field *field = setting.field;
 
-	if (field->file_only || field == mark)
+	if (field->file_only)
 		return false;
-	if (mark && strcmp(field->name, "reserve_output_tokens") == 0 && setting.base[mark->offset])
-		return true;
 	if (!setting_has_members(setting))
 		return !setting_is_unset(setting, &job->scratch);
 	for (unsigned i = 0; i < field->object->count; i++)
-		if (is_needed(job, field->object,
-			    (struct setting){&field->object->fields[i], setting.base + field->offset}))
+		if (is_needed(job, (struct setting){&field->object->fields[i], setting.base + field->offset}))
 			return true;
 	return false;
 }
@@ -168,7 +164,7 @@ static void write_members(
 		char inner[NAME_BYTES] = "";
 		struct text name = text_over(inner, sizeof(inner) - 1);
 
-		if (!is_needed(job, schema, setting))
+		if (!is_needed(job, setting))
 			continue;
 		begin_line(job, indent);
 		text_append(&job->yaml, setting.field->name, ":");

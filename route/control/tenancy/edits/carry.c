@@ -133,10 +133,9 @@ static void copy_members(struct copying *copying, const struct schema *schema, c
 	const size_t size = copying->path.size;
 
 	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
-		bool follows_tokens = strcmp(field->name, "reserve_output_set") == 0;
 		bool carries = !field->file_only && (all || restricts_item(field));
 
-		text_string(&copying->path, follows_tokens ? "reserve_output_tokens" : field->name);
+		text_string(&copying->path, field->name);
 		if (written_has(copying->written, text_slice(&copying->path))) {
 			if (!size && written_item_name(field))
 				copy_items(copying, field, from, to);

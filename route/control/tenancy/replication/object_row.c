@@ -256,27 +256,19 @@ static void stamp_now(const struct edit *edit, struct object_field *field)
 	field->stamp = MAX(field->stamp + 1, edit->change->now_ns / NS_PER_MS);
 }
 
-static bool is_new_critical_list(const struct edit *edit, char letter, struct slice name)
-{
-	return letter == 's' && slice_equal(name, SLICE(UNKNOWN_CRITICAL)) &&
-	       !object_field(edit->old, SLICE("s" UNKNOWN_CRITICAL)).value.size;
-}
-
 /*
  * Makes fields of a row's unknown members. No change here touches an unknown member, so only a row that has no object
- * yet brings any. But a change may add the list of critical settings, which no schema has.
+ * yet brings any.
  */
 static void adopt_unknown(struct edit *edit, char letter, const struct schema *schema, json_ref map)
 {
 	const struct json_parser *json = edit->copy.json;
 
-	if (map == JSON_NONE)
+	if (map == JSON_NONE || edit->change->before.data)
 		return;
 	for (json_ref at = json_first(json, map); at != JSON_NONE; at = json_next(json, at)) {
 		struct object_field *field;
 
-		if (edit->change->before.data && !is_new_critical_list(edit, letter, json_key(json, at)))
-			continue;
 		if (schema_find(schema, json_key(json, at)) || ++edit->unknown_count > UNKNOWN_FIELDS_MAX)
 			continue;
 		field = add_field(edit, letter, json_key(json, at));
@@ -365,8 +357,8 @@ static void edit_ungranted_weight(struct edit *edit, json_ref before, json_ref a
 
 static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 {
-	const struct slice names[] = {SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"),
-		SLICE("alert_guarded"), SLICE("auto_reload_guarded"), SLICE("maker"), SLICE("maker_name")};
+	const struct slice names[] = {
+		SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"), SLICE("maker"), SLICE("maker_name")};
 	const struct row_change *change = edit->change;
 	const struct json_parser *json = edit->copy.json;
 	struct object_field *field;
@@ -374,7 +366,7 @@ static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		struct slice value = chat_member_json(json, after, names[i]);
 
-		if (!value.data || slice_equal(value, SLICE("0")) || slice_equal(value, SLICE("false")))
+		if (!value.data || slice_equal(value, SLICE("0")))
 			continue;
 		field = add_field(edit, 'm', names[i]);
 		field->value = value;

@@ -104,6 +104,24 @@ static void test_applied(void **state)
 	}
 }
 
+static void auto_is_stored_as_null(void **state)
+{
+	struct settings *settings = settings_of("{}");
+	struct stored_section *number = read_row(*state, "{\"retries\":{\"max_attempts\":5}}");
+	struct stored_section *word = read_row(*state, "{\"default_model\":\"auto\",\"retries\":{\"max_attempts\":\"auto\"}}");
+
+	assert_string_equal(stored_section_row_of(word).data, "{\"default_model\":\"auto\",\"retries\":{\"max_attempts\":null}}");
+	stored_section_apply(number, settings);
+	assert_int_equal(settings->routing.fixed_attempts, 5);
+	assert_int_equal(settings->routing.max_attempts, 5);
+	stored_section_apply(word, settings);
+	assert_int_equal(settings->routing.fixed_attempts, 0);
+	assert_int_equal(settings->routing.max_attempts, 3);
+	stored_section_give(&number);
+	stored_section_give(&word);
+	settings_free(settings);
+}
+
 static void test_unreadable(void **state)
 {
 	static const char *const rows[] = {"", "[]", "{\"quality_threshold\":2}", "{\"rules\":[]}", "{\"color\":1,\"critical\":[\"color\"]}",
@@ -127,6 +145,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_applied, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(auto_is_stored_as_null, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_unreadable, set_up, tear_down),
 		cmocka_unit_test(test_names),
 	};

@@ -72,13 +72,13 @@ static const struct {
 		"\"models\",\"endpoints\",\"receipts\"],\"limits\":{\"rpm\":0,\"rph\":0,\"rpd\":0,\"tpm\":0,"
 		"\"concurrency\":0,"
 		"\"smooth\":false},\"budget\":{\"daily_usd\":null,\"weekly_usd\":null,\"monthly_usd\":null,"
-		"\"per_request_usd\":null,\"reserve_output_tokens\":1024},\"allow_ips\":[],\"expires_at\":null,"
+		"\"per_request_usd\":null,\"reserve_output_tokens\":null},\"allow_ips\":[],\"expires_at\":null,"
 		"\"tags\":{},"
 		"\"disabled\":false}"},
 	{TENANT_TEAM, "t", "{\"id\":\"t\"}",
 		"{\"id\":\"t\",\"workspace\":\"default\",\"budget\":{\"daily_usd\":null,\"weekly_usd\":null,\"monthly_"
 		"usd\":null,"
-		"\"per_request_usd\":null,\"reserve_output_tokens\":1024},\"limits\":{\"rpm\":0,\"rph\":0,\"rpd\":0,"
+		"\"per_request_usd\":null,\"reserve_output_tokens\":null},\"limits\":{\"rpm\":0,\"rph\":0,\"rpd\":0,"
 		"\"tpm\":0,"
 		"\"concurrency\":0,\"smooth\":false}}"},
 	{TENANT_TOKEN, "tok_1",
@@ -346,19 +346,48 @@ static void a_stored_default_is_nobodys_choice(void **state)
 		{"\"reserve_output_tokens\":1024", 0},
 		{"\"reserve_output_tokens\":7", 7},
 		{"\"reserve_output_tokens\":1024,\"reserve_output_set\":true", 1024},
+		{"\"reserve_output_tokens\":1024,\"reserve_output_set\":false", 0},
+		{"\"reserve_output_tokens\":null", 0},
 	};
 	struct fixture *f = *state;
 	char row[ROW_BYTES];
 
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-		struct tenant *tenant;
+		struct tenant *tenant, *copy;
 
 		snprintf(row, sizeof(row), "{" META ",\"settings\":{\"name\":\"n\",\"budget\":{%s}}}", table[i].budget);
 		tenant = tenant_read_row(TENANT_KEY, SLICE("vk_1"), f->json, pad(f, row));
 		assert_non_null(tenant);
-		assert_int_equal(budget_set_output_tokens(&tenant->item.key.budget), table[i].set_tokens);
+		assert_int_equal(tenant->item.key.budget.reserve_output_tokens, table[i].set_tokens);
+		assert_false(tenant->meta.unknown.any);
+		copy = tenant_copy(tenant, f->json); /* through a row of this release */
+		assert_int_equal(copy->item.key.budget.reserve_output_tokens, table[i].set_tokens);
+		tenant_give(&copy);
 		tenant_give(&tenant);
 	}
+}
+
+/* Up to 0.6.0 a person's budget replaced the inherited one. 0.7.0 called its models `bounds`. */
+static void a_row_of_an_earlier_release_keeps_its_meaning(void **state)
+{
+	static const char row[] =
+		"{\"meta\":{\"alert_guarded\":true,\"auto_reload_guarded\":false},\"settings\":{\"id\":\"t\",\"users\":"
+		"{\"budget\":{\"monthly_usd\":9,\"bounds\":[{\"match\":\"m\",\"daily_usd\":1}],\"models\":[]}}}}";
+	struct fixture *f = *state;
+	struct tenant *stored = tenant_read_row(TENANT_TEAM, SLICE("t"), f->json, pad(f, row)), *rewritten;
+
+	assert_non_null(stored);
+	assert_false(stored->meta.unknown.any);
+	rewritten = tenant_copy(stored, f->json);
+	for (int i = 0; i < 2; i++) {
+		const struct budget_settings *budget = &(i ? rewritten : stored)->item.team.users.budget;
+
+		assert_int_equal(budget->unlimited, ((1u << PERSON_AMOUNTS) - 1) & ~(1u << BUDGET_MONTHLY));
+		assert_int_equal(budget->model_count, 1);
+		assert_string_equal(budget->models->match, "m");
+	}
+	tenant_give(&stored);
+	tenant_give(&rewritten);
 }
 
 static void every_set_of_scopes_comes_back(void **state)
@@ -414,6 +443,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(rows_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_stored_default_is_nobodys_choice, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_row_of_an_earlier_release_keeps_its_meaning, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(every_set_of_scopes_comes_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_bound_token_has_the_expiry_of_exact, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(others_do_not, set_up, tear_down),

@@ -14,7 +14,7 @@
 static uint64_t guess_output_tokens(const struct model_call *call, const struct limit_request *limit)
 {
 	const struct model_limits *limits = &call->limits;
-	uint32_t set_tokens = budget_set_output_tokens(&call->request->key->budget);
+	uint32_t set_tokens = call->request->key->budget.reserve_output_tokens;
 	uint64_t tokens = limit_guess_output(limit, set_tokens ? set_tokens : RESERVE_OUTPUT_TOKENS_DEFAULT);
 	uint64_t most = limit->subject->tokens_least, prompt_tokens = limits_prompt_tokens(call, limit->subject);
 

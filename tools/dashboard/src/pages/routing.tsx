@@ -13,7 +13,7 @@ import { pageUrl } from "../lib/router";
 import { type Rule, SidesOfRules } from "./routing_sides";
 
 const RETRY_FIELDS = grouped("Retries and hedging", [
-  { path: "retries.max_attempts", label: "Max attempts", kind: "number" },
+  { path: "retries.max_attempts", label: "Max attempts", kind: "number", placeholder: "auto" },
   { path: "retries.budget_percent", label: "Retry budget (%)", kind: "number" },
   { path: "retries.pause_ms", label: "Pause before a repeat (ms)", kind: "number" },
   {

@@ -97,7 +97,7 @@ async function settingsOf(world) {
       { address: secure, tls: { cert: at("localhost.pem"), key: at("localhost.key"), client_ca: at("issuer.pem") } },
     ],
     models: settings.models.map((model) => (model.id === "voice" ? { ...model, ...voice } : model)),
-    webhooks: { allow: ["127.0.0.1"] },
+    private_networks: { allow: ["127.0.0.1"] },
     workspaces: [{ id: "default", ...workspace }],
     keys: [
       { name: "app", secret: secretOf("app"), client_certificate: { name: "agent" }, ...key },

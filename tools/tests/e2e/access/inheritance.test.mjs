@@ -42,7 +42,7 @@ const BOUNDS = {
   limits: ["rpm", "rph", "rpd", "tpm", "concurrency"],
 };
 const NO_BOUNDS = {
-  budget: ["unbounded_reserve_usd", "reserve_output_tokens", "reserve_output_set", "time_zone", "models", "unlimited"],
+  budget: ["unbounded_reserve_usd", "reserve_output_tokens", "time_zone", "models", "unlimited"],
   limits: ["smooth", "tpm_counts_cached", "unlimited"],
 };
 

@@ -8,7 +8,7 @@ import { startMcpServer, tool } from "../support/mcp_server.mjs";
 import { admin, openToRestart } from "../support/tenancy_world.mjs";
 
 const HIDDEN = "…";
-const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
+const ALLOW = "private_networks: { allow: [127.0.0.1] }\n";
 const DECLARED = `projects:
   - { id: file-tools, kind: mcp, servers: [{ name: s, url: "http://127.0.0.1:9/\${TOKEN}", headers: { X-Key: hidden-literal } }] }
   - id: file-api
@@ -269,7 +269,7 @@ const served = {
   },
 
   async "a URL that a reload forbids is not reached, and the project can still be changed"(world) {
-    await world.reload({ webhooks: {} });
+    await world.reload({ private_networks: {} });
     const {
       upstreams: [{ error }],
     } = await ok(world, "POST", "projects/api/test");
@@ -280,7 +280,7 @@ const served = {
 };
 
 const settingsOf = ({ a, b, dead }) => ({
-  webhooks: { allow: ["127.0.0.1"] },
+  private_networks: { allow: ["127.0.0.1"] },
   projects: [
     { id: "texts" },
     {

@@ -5,7 +5,7 @@ import { PATIENCE_MS, openCluster } from "../support/cluster_world.mjs";
 import { eventually, run } from "../support/harness.mjs";
 import { startUpstream } from "../support/http_project.mjs";
 
-const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
+const ALLOW = "private_networks: { allow: [127.0.0.1] }\n";
 const route = (upstream, value, more) => ({
   routes: [{ name: "r", upstreams: [upstream.url], headers: value && { "X-Key": value }, ...more }],
 });
@@ -86,7 +86,7 @@ const tests = {
     );
     await restartWith(b, {});
     const [shown] = (await b.admin("PATCH", target, { servers: [server] })).json.servers;
-    const unset = { resource: null, issuer: null, callback: null };
+    const unset = { resource: null, issuer: null };
     assert.deepEqual(shown, { ...shown, ...server, identity: { ...identity, ...unset, client_secret: "…" } });
     assert.equal(
       (await b.admin("PATCH", target, { servers: [{ ...server, url: second.url }] })).json.error.code,

@@ -47,7 +47,7 @@ admin: { master_key: ${MASTER_KEY} }
 data_dir: ${dataDir}/data
 shards: 1
 http: { trusted_proxies: [127.0.0.1] }
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 alerts: { webhook_url: "${hook}/gateway" }
 routing: { retries: { pause_ms: 0 }, breaker: { consecutive_failures: ${breakerFailures} } }
 providers:

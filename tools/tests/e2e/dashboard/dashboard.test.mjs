@@ -15,7 +15,7 @@ import { openWeek } from "../support/week.mjs";
 
 const AGENT =
   "  - { id: south/agent, provider: south, upstream_model: mock-tool, quality: 0.1, price: { input: 2, output: 8 } }\n";
-const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
+const ALLOW = "private_networks: { allow: [127.0.0.1] }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}${ALLOW}$&`) });
 
 export const suites = Object.entries({

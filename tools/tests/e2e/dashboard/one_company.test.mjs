@@ -13,7 +13,7 @@ async function open(build) {
   const world = await openScripted(
     build,
     `
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 reservations: worst_case
 providers: [{ name: cloud, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: upstream-secret }] }]
 models: [{ id: small, provider: cloud, price: { input: 1, output: 2 } }]

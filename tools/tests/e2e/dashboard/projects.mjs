@@ -160,10 +160,7 @@ export const projects = {
     await tab.click("Create");
     assert.equal((await admin(world, "GET", "projects/inside")).servers[0].url, url);
     const { document } = await admin(world, "GET", "config");
-    assert.deepEqual(
-      [document.private_networks, document.webhooks],
-      [{ allow: ["127.0.0.2"] }, { allow: ["127.0.0.1"] }],
-    );
+    assert.deepEqual(document.private_networks, { allow: ["127.0.0.1", "127.0.0.2"] });
     await admin(world, "DELETE", "projects/inside");
   },
 

@@ -49,7 +49,7 @@ const pausing = ({ build }) =>
     `providers: [{ name: gpu, kind: openai_compatible, base_url: ORIGIN/v1 }]
 models: [{ id: m, provider: gpu, upstream_model: m }, { id: rated, provider: gpu, upstream_model: m, quality: 0.5 }]
 keys: [{ name: app, secret: ${KEY} }]
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 `,
     { routing: "retries: { budget_percent: 100, pause_ms: 100 }" },
   );

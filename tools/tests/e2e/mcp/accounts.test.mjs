@@ -340,7 +340,7 @@ const tests = {
       others.flatMap(({ seen }) => seen),
       [],
     );
-    await world.reload({ webhooks: { allow: ["127.0.0.2"] } });
+    await world.reload({ private_networks: { allow: ["127.0.0.2"] } });
     useIssuer(others[0]);
     assert.equal((await makeLink(world, key, JIRA)).url.hostname, "127.0.0.2");
     await world.reload();

@@ -19,7 +19,7 @@ import { startIssuer } from "../support/issuers.mjs";
 import { mcpConfiguration, openMcpGateway, secretOf } from "../support/mcp_client.mjs";
 import { LEGACY, MODERN, startMcpServer, tool } from "../support/mcp_server.mjs";
 
-const UNSET = { resource: null, issuer: null, callback: null };
+const UNSET = { resource: null, issuer: null };
 const ACCESS_TOKEN = "urn:ietf:params:oauth:token-type:access_token",
   EXCHANGE = "urn:ietf:params:oauth:grant-type:token-exchange";
 const NOTE = "note://one",
@@ -541,7 +541,7 @@ async function open(build) {
         },
       ],
     },
-    webhooks: { allow: ["127.0.0.1"] },
+    private_networks: { allow: ["127.0.0.1"] },
     projects: {
       named: [{ name: "s", server: named, caller_header: "X-Forwarded-User", forward_headers: ["x-tenant"] }],
       forwarding: [{ name: "s", server: modern, forward_headers: ["X-Tenant"] }],

@@ -169,7 +169,7 @@ const tests = {
   },
 
   async "no server gets another's code, although their issuers send no iss"(world) {
-    for (const honest of [OAUTH, CLIENT, { ...CLIENT, callback: "own" }])
+    for (const honest of [OAUTH, CLIENT])
       for (const own of [OAUTH, CLIENT]) await mixUp(world, honest, own);
   },
 
@@ -215,9 +215,9 @@ const tests = {
       { a: "x".repeat(2048) },
     ])
       assert.equal((await put({ parameters })).status, 400, JSON.stringify(parameters));
-    for (const more of [{ issuer: "javascript:x" }, { issuer: "" }, { callback: "/x" }, { callback: "shared" }])
+    for (const more of [{ issuer: "javascript:x" }, { issuer: "" }, { callback: "own" }, { callback: "shared" }])
       assert.equal((await put(more)).status, 400);
-    const good = { resource: url, callback: "own", parameters: { hint: 'a&state="b"#', team: "t" } },
+    const good = { resource: url, parameters: { hint: 'a&state="b"#', team: "t" } },
       { identity } = (await put(good)).json.servers[0];
     assert.deepEqual(identity, { ...identity, ...good });
     const { searchParams } = (await join(world)).url;

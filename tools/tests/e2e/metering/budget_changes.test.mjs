@@ -7,7 +7,7 @@ import { openScripted } from "../support/scripted_world.mjs";
 
 const CALL_USD = 0.01; // the provider reports one token of output
 const CALLS = 5;
-const YAML = `webhooks: { allow: [127.0.0.0/8] }
+const YAML = `private_networks: { allow: [127.0.0.0/8] }
 providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
 models:
   - { id: paid, provider: own, price: { input: 0, output: 10000 } }

@@ -403,7 +403,7 @@ const homeAway = {
 };
 
 // One token of output, which is all that the provider reports, costs 0.1 USD at `big` and 0.01 USD at `small`.
-const YAML = `webhooks: { allow: [127.0.0.0/8] }
+const YAML = `private_networks: { allow: [127.0.0.0/8] }
 providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
 models:
   - { id: own/big, provider: own, upstream_model: big, aliases: [best], price: { input: 0, output: 100000 } }

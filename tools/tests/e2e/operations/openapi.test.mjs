@@ -275,7 +275,7 @@ const tests = {
         projects: {
           tools: [
             { name: "jira", server, identity: { source: "user_oauth" } },
-            { name: "wiki", server, identity: { source: "user_oauth", callback: "own" } },
+            { name: "wiki", server, identity: { source: "user_oauth" } },
           ],
         },
       }),

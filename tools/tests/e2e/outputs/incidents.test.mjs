@@ -55,7 +55,7 @@ async function open(build) {
   const settings = `
 shards: 1
 alerts: { webhook_url: "${outside.url}/hook" }
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 routing: { retries: { pause_ms: 0 } }
 providers:
   - ${provider("anthropic", "anthropic")}

@@ -274,7 +274,7 @@ export const suites = [
       ]);
       assert.deepEqual(
         await exported(
-          'otlp_header: "Authorization: own", otlp_headers: { x-version: "5" }, service_name: own, resource_attributes: { a: b }',
+          'otlp_headers: { Authorization: own, x-version: "5" }, service_name: own, resource_attributes: { a: b }',
         ),
         ["/env/v1/traces", "own", "5", "own", "", false],
       );
@@ -334,7 +334,7 @@ export const suites = [
       const receiver = await openReceiver(world, { cert, key });
       const settings = (ca) =>
         world.settings(`telemetry: { otlp_endpoint: "https://localhost:${receiver.port}/otlp/", otlp_ca: ${world.folder}/${ca},
-  otlp_header: "X-Token: sesame", otlp_interval_ms: 1 }`);
+  otlp_headers: { X-Token: sesame }, otlp_interval_ms: 1 }`);
       await world.start(settings("issuer.pem"));
       assert.equal((await world.reload(settings("missing.pem"))).status, 400);
       await eventually(() => receiver.requests.length >= 2, "two exports");

@@ -42,7 +42,7 @@ const suite = {
   - { name: week, secret: week-key, workspace: watched, expires_at: "${week}" }
   - { name: later, secret: later-key, workspace: watched, expires_at: "${at(9 * DAY_MS)}" }
   - { name: over, secret: over-key, workspace: watched, expires_at: "${at(-DAY_MS)}" }
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 workspaces:
   - { id: watched, alerts: { webhook_url: "${hook}/declared" } }
 `,

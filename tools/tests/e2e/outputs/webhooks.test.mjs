@@ -13,7 +13,7 @@ import { here, tar } from "../release/stores.mjs";
 // Release 0.1.0 wrote this store for one POST /admin/workspaces: the workspace "old", with STORED_URL as both of its webhooks.
 const STORE = path.join(here, "0.1.0/webhooks.tar.gz"),
   STORED_URL = new URL("http://127.83.0.1:10999/old");
-const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
+const ALLOW = "private_networks: { allow: [127.0.0.1] }\n";
 const CHAT = "/v1/chat/completions";
 const ANSWER = {
   id: "c",

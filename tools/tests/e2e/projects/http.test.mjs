@@ -679,7 +679,7 @@ const upstreams = {
     );
     assert.equal(made.status, 201, `${made.body}`);
     for (const allow of [[], ["127.0.0.1"], []]) {
-      await world.reload({ webhooks: { allow } });
+      await world.reload({ private_networks: { allow } });
       const { status, json } = await send(world, "GET", "/api/made/x");
       assert.deepEqual([status, world.a.seen.splice(0).length], allow.length ? [200, 1] : [502, 0]);
       if (!allow.length) assert.match(json.error.message, /not in private_networks\.allow/);

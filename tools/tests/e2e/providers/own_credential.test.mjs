@@ -48,7 +48,7 @@ routing:
   trials: [{ model: gpt, shadow_model: company }]
   rules: [{ when: { model: ruled }, use: { model: gpt } }]
   breaker: { consecutive_failures: 1000, min_requests: 1000 }
-webhooks: { allow: [127.0.0.1] }
+private_networks: { allow: [127.0.0.1] }
 workspaces: [{ id: default, platform_fee_percent: 10, retention: { store_prompts: true, store_responses: true } }]
 projects:
   - { id: web, kind: http, routes: [{ name: all, path: /**, upstreams: [PROVIDER_URL/backend] }] }

@@ -237,7 +237,7 @@ const cases = {
     const config = (allow) =>
       world.config(
         {},
-        { proxy: { url: world.proxy.url }, webhooks: { allow }, projects: [project("file", "llm.example")] },
+        { proxy: { url: world.proxy.url }, private_networks: { allow }, projects: [project("file", "llm.example")] },
       );
     const ask = async (id) => [
       (await world.ask("GET", `/api/${id}/x`, undefined, KEY)).status,
@@ -262,7 +262,7 @@ const cases = {
     const config = (allow) =>
       world.config(
         { local: { base_url: "http://localhost/v1" } },
-        { proxy: { url: world.proxy.url }, webhooks: { allow } },
+        { proxy: { url: world.proxy.url }, private_networks: { allow } },
       );
     const alert = async (host, seen) => {
       assert.equal(

@@ -397,7 +397,7 @@ const whole = {
   input_schema: person, output_schema: { $defs: { text: { type: "string" } }, anyOf: [{ type: "null" }, { items: { $ref: "#/$defs/text" }, type: "array", default: [null, true, 1.5, "1.5"] }] },
   failover: ["mock/primary"], limits: { rpm: 1000, rph: 5000 },
   budget: { max_tokens_per_request: 900, daily_usd: 1.5, weekly_usd: null, monthly_usd: 20, per_request_usd: 0.25, reserve_output_tokens: 64,
-    reserve_output_set: true, unbounded_reserve_usd: 0.1 },
+    unbounded_reserve_usd: 0.1 },
   rules: [{ when: { input_tokens: { gte: 4000 }, has_tools: true, time_of_day: "22:00-06:30", key_tag: { team: "search" }, bucket: "simple" }, use: { model: "test/dear", priority: "cost" } },
     { when: { time_of_day: "08:00-09:00 Europe/Berlin" }, use: { model: "test/mock" } }],
 };

@@ -124,7 +124,7 @@ const unnamed = {
     const answer = await fetch(`${world.base}/admin/routing`, { headers }), routing = await answer.json();
     assert.equal(answer.status, 200);
     assert.deepEqual([routing.object, routing.default_model, routing.stream_recovery, routing.hedge], ["routing", "test/mock", "none", { enabled: false, after_percentile: 95 }]);
-    assert.deepEqual(routing.retries, { max_attempts: 3, budget_percent: 100, pause_ms: 0 });
+    assert.deepEqual(routing.retries, { max_attempts: null, budget_percent: 100, pause_ms: 0 });
     const [{ when, use }] = routing.rules;
     assert.deepEqual([when.input_tokens.gte, when.key_tag, when.time_of_day, when.has_tools, use], [1000000, { a: "b" }, "22:00-06:00", null, { model: null, priority: "cost" }]);
     assert.equal((await fetch(`${world.base}/admin/routing`, { headers: { authorization: `Bearer ${KEY}` } })).status, 401);

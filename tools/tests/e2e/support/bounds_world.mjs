@@ -57,7 +57,7 @@ const settingsOf = (world) => ({
     upstream_model,
     price: { input: 3, output: 7 },
   })),
-  webhooks: { allow: ["127.0.0.1/32"] },
+  private_networks: { allow: ["127.0.0.1/32"] },
   workspaces: ["ours", "foreign-space"].map((id) => ({
     id,
     budget: { monthly_usd: 900 },
