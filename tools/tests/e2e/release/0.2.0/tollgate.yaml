@@ -30,6 +30,6 @@ keys:
   - { name: revoked, secret: revoked-key }
   - { name: daily, secret: daily-key, limits: { rpd: 1 } }
   - { name: budget, secret: budget-key, budget: { monthly_usd: 0.03 } }
-private_networks: { allow: ["127.0.0.1"] }
+webhooks: { allow: ["127.0.0.1"] }
 receipt_sinks: { archive: { url: "encrypted:01a93084e7a07e7cc9000000000000000016deaeddb9b43cf4c921e7b37c6052b051fff7a97680b739538438dbd77760bd8e5ff403752a8ecbcd3e5ad74d93bd49ab39bcad8e05bd574ce045f75e466d0897b8b78c8597fed484fd79df6596b0b1546bc4aaf9482dabd47fc6d96cbde423a8157730fb8beb673590efd4e50aee40184ef3", interval_ms: 10 } }
 identity: { issuers: [{ issuer: "http://127.0.0.1:10455", audience: "tollgate", keys: [{ claim: "groups", value: "staff", key: "demo" }] }] }

@@ -33,6 +33,6 @@ keys:
   - { name: revoked, secret: revoked-key }
   - { name: daily, secret: daily-key, limits: { rpd: 1 } }
   - { name: budget, secret: budget-key, budget: { monthly_usd: 0.03 } }
-private_networks: { allow: ["127.0.0.1"] }
+webhooks: { allow: ["127.0.0.1"] }
 receipt_sinks: { archive: { url: "encrypted:0138bf23fcfa9de0bb0000000000000000800c0767d48c20c761c01d922084ebceebcce0f52a18f634b969a5d68497de55676e2b59918fbd75e8245bbc055b71448c48c83b58a76b088fec1b386166aae717a47d6fe2d2a186a63ee3750ef3a3581ccdd22f5655112af1b191d773826584677a197f1fc4c4459fa5334dd89387add6e022", interval_ms: 10 } }
 identity: { issuers: [{ issuer: "http://127.0.0.1:10455", audience: "tollgate", name_claim: "name", keys: [{ claim: "groups", value: "staff", key: "demo", personal_keys: 2 }] }] }

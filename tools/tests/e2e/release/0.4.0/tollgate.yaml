@@ -33,6 +33,6 @@ keys:
   - { name: revoked, secret: revoked-key }
   - { name: daily, secret: daily-key, limits: { rpd: 1 } }
   - { name: budget, secret: budget-key, budget: { monthly_usd: 0.03 } }
-private_networks: { allow: ["127.0.0.1"] }
+webhooks: { allow: ["127.0.0.1"] }
 receipt_sinks: { archive: { url: "encrypted:01488048e6ebde8ee20000000000000000aef9592d3b8f476663d6ad9bbaed59994ae47a1e82f61054ac0b353833aa580885e6e65041d9a1c22f83a6e8f91083a397021393fddc9dfaffa00dd48ec37b8591ed6b38a6f69f2dcfa356fcef2443aef1614d5e9c7b945c3417ec6fe63d660f76344567aa1bf629c200a153d8ecf766a68867", interval_ms: 10 } }
 identity: { issuers: [{ issuer: "http://127.0.0.1:10455", audience: "tollgate", name_claim: "name", keys: [{ claim: "groups", value: "staff", key: "demo", personal_keys: 2 }] }] }

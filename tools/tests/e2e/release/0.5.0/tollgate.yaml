@@ -35,6 +35,6 @@ keys:
   - { name: daily, secret: daily-key, limits: { rpd: 1 } }
   - { name: budget, secret: budget-key, budget: { monthly_usd: 0.03 } }
 workspaces: [{ id: "archive" }]
-private_networks: { allow: ["127.0.0.1"] }
+webhooks: { allow: ["127.0.0.1"] }
 receipt_sinks: { archive: { url: "encrypted:01968c97be157d61ba0000000000000000be3508fe0cd88e8036120941110488790d86be5b5685e27bbf4c8ba560974561f3632301a8fe1b411fad7519b52c6d0050331aeccd4d9e8ec1997f498624863b2b28869039aa47ae5eafaaae19baf3f365ea4cbb05538d7b69409280d0fe36e2e32c3a37dff11a40d6db03bece4efe44b29b9a", interval_ms: 10 } }
 identity: { issuers: [{ issuer: "http://127.0.0.1:10455", audience: "tollgate", name_claim: "name", keys: [{ claim: "groups", value: "staff", key: "demo", personal_keys: 2 }, { claim: "groups", value: "fellows", team: "fellows", workspace: "campus", personal_keys: 1 }] }] }

@@ -35,6 +35,6 @@ keys:
   - { name: daily, secret: daily-key, limits: { rpd: 1 } }
   - { name: budget, secret: budget-key, budget: { monthly_usd: 0.03 } }
 workspaces: [{ id: "archive" }]
-private_networks: { allow: ["127.0.0.1"] }
+webhooks: { allow: ["127.0.0.1"] }
 receipt_sinks: { archive: { url: "encrypted:017781d120c2bf05660000000000000000d5267485b8163ad17ad627a194b5d689c01b641ad9d0b7a50208a2576a0dbe3a5e179863235c6d939d76e53f00958de01a122e593c07fea80e28345d864fd534373de61defc15b79347b5d052a1337f6ca2de88b11a9e50100abb445bd974873c465bd1c0d4452bcdb965d3ed5e0c8265230ea", interval_ms: 10 } }
 identity: { issuers: [{ issuer: "http://127.0.0.1:10455", audience: "tollgate", name_claim: "name", keys: [{ claim: "groups", value: "staff", key: "demo", personal_keys: 2 }, { claim: "groups", value: "fellows", team: "fellows", workspace: "campus", personal_keys: 1 }] }] }
