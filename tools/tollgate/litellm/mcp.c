@@ -198,7 +198,6 @@ static const char *add_user_oauth(struct adapter *a, struct item *entry, struct 
 	if (*item_text(entry, "client_secret") && !*item_text(entry, "client_id"))
 		return "it has a client_secret without a client_id";
 	item_set(a, server, "identity.source", item_string(a, "user_oauth", NULL));
-	item_set(a, server, "identity.callback", item_string(a, "own", NULL));
 	rules_apply(a, consent, entry, server);
 	add_scopes(a, scopes, server);
 	adapt_note(item_member(entry, "auth_type"), ADAPT_CHANGED,

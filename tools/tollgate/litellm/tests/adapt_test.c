@@ -265,9 +265,9 @@ static const struct example {
 	NO_SERVER("allowed_params: {a: [b]}", "allowed_params*"),
 	{SERVER("auth_type: oauth2, authorization_url: 'http://h/a', token_url: 'http://h/t', client_id: i, "
 		"client_secret: s, scopes: [a]"),
-		"*{'source':'user_oauth','callback':'own','client_id':'i','client_secret':'s','scope':'a'}*",
+		"*{'source':'user_oauth','client_id':'i','client_secret':'s','scope':'a'}*",
 		"*changed: auth_type: */oauth/servers/tools/wiki/callback*"},
-	{SERVER("auth_type: oauth2"), "*{'source':'user_oauth','callback':'own'}*", "*"},
+	{SERVER("auth_type: oauth2"), "*{'source':'user_oauth'}*", "*"},
 	NO_SERVER("auth_type: oauth2, client_secret: s", "*without a client_id*"),
 	NO_SERVER("auth_type: oauth2, client_id: i, token_url: 'http://h/t'", "it needs oauth2_flow*"),
 	NO_SERVER("auth_type: oauth2_token_exchange", "token_exchange*"),
