@@ -17,6 +17,9 @@ async function send(node, method, path, body) {
   return json;
 }
 
+const save = async (node, ...changes) =>
+  node.admin("PATCH", "/admin/config", { version: (await send(node, "GET", "config")).version, changes });
+
 // Resolves once both nodes show the same of `path`, and that is `expected`.
 async function expectShown(nodes, path, pick, expected) {
   for (const node of nodes)
@@ -63,6 +66,7 @@ const tests = {
 
   async "the last release reads a max_attempts of auto as its default"({ nodes: [node, old] }) {
     const attempts = ({ retries }) => retries.max_attempts;
+    assert.equal((await save(node, { op: "remove", path: ["routing", "retries"] })).status, 200);
     await send(node, "PATCH", "routing", { retries: { max_attempts: 5 } });
     await expectShown([node, old], "routing", attempts, 5);
     assert.equal(attempts(await send(node, "PATCH", "routing", { retries: { max_attempts: "auto" } })), null);
@@ -73,8 +77,6 @@ const tests = {
     const [node, old] = nodes;
     const identity = { source: "user_oauth", client_id: "c", callback: "own" };
     const project = (id) => ({ id, kind: "mcp", servers: [{ name: "s", url: "http://127.0.0.1:9/mcp", identity }] });
-    const save = async (at, ...changes) =>
-      at.admin("PATCH", "/admin/config", { version: (await send(at, "GET", "config")).version, changes });
     const set = (name, value) => ({ op: "set", path: [name], value });
     const saved = await save(old, set("webhooks", { allow: ["127.0.0.1"] }), set("projects", [project("declared")]));
     assert.equal(saved.status, 200, JSON.stringify(saved.json));
