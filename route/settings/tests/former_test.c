@@ -58,6 +58,12 @@ static void an_unused_pattern_has_to_be_valid(void **)
 	expect_only_when_stored("guardrails: { pii_custom: [{ name: old, pattern: '(' }] }", "pii_custom");
 }
 
+static void a_provider_that_is_named_after_a_kind_has_to_say_so(void **)
+{
+	expect_only_when_stored(
+		"providers: [{ name: anthropic, credentials: [{ api_key: k }] }]", "\"kind\" is missing");
+}
+
 static void stored_webhooks_add_to_the_private_networks(void **)
 {
 	struct told told;
@@ -87,6 +93,7 @@ int main(void)
 		cmocka_unit_test(the_error_says_what_to_write),
 		cmocka_unit_test(a_callback_has_no_effect),
 		cmocka_unit_test(an_unused_pattern_has_to_be_valid),
+		cmocka_unit_test(a_provider_that_is_named_after_a_kind_has_to_say_so),
 		cmocka_unit_test(stored_webhooks_add_to_the_private_networks),
 		cmocka_unit_test(no_advice_names_a_former_field),
 	};

@@ -186,7 +186,10 @@ const tests = {
 };
 
 async function open(build) {
-  const world = await openWeek(build, { receipts: 300, edit: (yaml) => `${yaml}private_networks: { allow: [127.0.0.1] }\n` });
+  const world = await openWeek(build, {
+    receipts: 300,
+    edit: (yaml) => `${yaml}private_networks: { allow: [127.0.0.1] }\n`,
+  });
   await admin(world, "POST", "teams", { id: "stored", budget: { monthly_usd: 100 } });
   world.key = await admin(world, "POST", "keys", { name: "a-stored", team: "stored", budget: { daily_usd: 5 } });
   await admin(world, "POST", "tokens", { name: "stored", role: "viewer" });

@@ -33,7 +33,8 @@ async function expectShown(nodes, path, pick, expected) {
 }
 
 // The last release shows `auto` as 1024 without the mark.
-const chosenTokens = ({ reserve_output_tokens: tokens, reserve_output_set: isSet }) => (isSet === false ? null : tokens);
+const chosenTokens = ({ reserve_output_tokens: tokens, reserve_output_set: isSet }) =>
+  isSet === false ? null : tokens;
 
 const tests = {
   async "reserve_output_tokens keeps its meaning through the other release's changes"({ nodes }) {

@@ -169,8 +169,7 @@ const tests = {
   },
 
   async "no server gets another's code, although their issuers send no iss"(world) {
-    for (const honest of [OAUTH, CLIENT])
-      for (const own of [OAUTH, CLIENT]) await mixUp(world, honest, own);
+    for (const honest of [OAUTH, CLIENT]) for (const own of [OAUTH, CLIENT]) await mixUp(world, honest, own);
   },
 
   "no server gets another's code by taking the name of its issuer": (world) =>

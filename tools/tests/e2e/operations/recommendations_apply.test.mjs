@@ -265,7 +265,7 @@ const tests = {
     assert.equal(file(world), world.config);
   },
 
-  async "a trial that cannot be applied to the file is refused, and stays open"(world) {
+  async "a trial that cannot be applied to the file is refused, and one that it has is only marked"(world) {
     const declared = world.config.replace(
       "routing:\n",
       "routing:\n  trials:\n    - { model: down, shadow_model: small }\n",
@@ -277,6 +277,16 @@ const tests = {
       const before = file(world),
         [, refused] = refusal(await decide(world, trial, "apply", key));
       assert.deepEqual([refused, await statusOf(world, trial), file(world)], [code, "open", before]);
+    };
+    const onlyMarks = async (why) => {
+      const before = file(world),
+        marked = await decide(world, trial, "apply");
+      assert.deepEqual(
+        [marked.http, marked.change?.made, await statusOf(world, trial), file(world)],
+        [200, false, "applied", before],
+      );
+      assert.match(marked.not_changed, new RegExp(`^Nothing was changed.*${why}`, "s"));
+      assert.deepEqual([(await decide(world, trial, "undo")).status, file(world)], ["open", before]);
     };
     await isRefused("role_missing", secret);
     fs.chmodSync(world.gateway.file, 0o400);

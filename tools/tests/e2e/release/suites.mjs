@@ -123,7 +123,8 @@ const storeSuite = (release, name) => ({
   open: (build) => openRecording(build, release, name),
   tests: {
     "it is sound as the release left it": assertSound,
-    "it gives the answers that the release gave": (world) => assertAnswers(world, respelled(release, readLines(release, `${name}.jsonl`))),
+    "it gives the answers that the release gave": (world) =>
+      assertAnswers(world, respelled(release, readLines(release, `${name}.jsonl`))),
     ...(RELEASES[release].itemizes
       ? { "its receipts are found by their fields, and new ones are itemized": assertExplained }
       : {
