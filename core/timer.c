@@ -15,6 +15,7 @@
 #include "core/clock.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 enum { DIGIT_BITS = 6, DIGIT_MASK = TIMER_SLOTS - 1, TOP = TIMER_LEVELS - 1 };
 
@@ -151,6 +152,23 @@ void timers_run(struct timers *timers, uint64_t now_ns)
 		timer->deadline_ns = 0;
 		timers->armed_count--;
 		timer->expired(timer);
+	}
+}
+
+void timers_postpone(struct timers *timers, uint64_t from_ns, uint64_t to_ns, uint64_t grace_ns)
+{
+	struct list all;
+
+	list_init(&all);
+	for (unsigned l = 0; l < TIMER_LEVELS; l++) {
+		timers->occupied[l] = 0;
+		for (unsigned s = 0; s < TIMER_SLOTS; s++)
+			list_append_all(&all, &timers->slots[l][s]);
+	}
+	list_take_each (timer, &all, struct timer, link) {
+		if (timer->deadline_ns > from_ns)
+			timer->deadline_ns = MAX(timer->deadline_ns, to_ns + MIN(timer->deadline_ns - from_ns, grace_ns));
+		place(timers, timer);
 	}
 }
 

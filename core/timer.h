@@ -49,6 +49,12 @@ void timer_disarm(struct timers *timers, struct timer *timer);
 /* Runs what expired by `now_ns`; a callback may arm and disarm any timer. */
 void timers_run(struct timers *timers, uint64_t now_ns);
 
+/*
+ * For a thread that was held up from `from_ns` until `to_ns`, and could not see what its timers wait for. Each timer
+ * gets the time again that it had left at `from_ns`, but only up to `grace_ns`. None becomes earlier.
+ */
+void timers_postpone(struct timers *timers, uint64_t from_ns, uint64_t to_ns, uint64_t grace_ns);
+
 /* When to call timers_run() next; UINT64_MAX when nothing is armed. May be earlier than a deadline, never later. */
 uint64_t timers_next_ns(const struct timers *timers);
 

@@ -250,11 +250,40 @@ static void test_past_fires_on_the_next_run(void **state)
 	assert_true(timers_next_ns(&timers) == UINT64_MAX);
 }
 
+static void do_nothing(struct timer *)
+{
+}
+
+static void test_postponed_timers_get_their_time_again_up_to_the_grace(void **)
+{
+	enum { FROM_MS = 1000, TO_MS = 6000, GRACE_MS = 2000 };
+	static const struct {
+		uint64_t before_ms, after_ms;
+	} cases[] = {{FROM_MS, FROM_MS}, {1002, 6002}, {1300, 6300}, {4000, 8000}, {6001, 8000}, {61000, 61000}};
+	enum { CASE_COUNT = sizeof(cases) / sizeof(cases[0]) };
+	struct timer all[CASE_COUNT];
+	struct timers timers;
+
+	timers_init(&timers, FROM_MS * NS_PER_MS);
+	for (unsigned i = 0; i < CASE_COUNT; i++) {
+		timer_init(&all[i], do_nothing);
+		timer_arm(&timers, &all[i], cases[i].before_ms * NS_PER_MS);
+	}
+	timers_postpone(&timers, FROM_MS * NS_PER_MS, TO_MS * NS_PER_MS, GRACE_MS * NS_PER_MS);
+	for (uint64_t now_ms = TO_MS; timers.armed_count; now_ms++) {
+		timers_run(&timers, now_ms * NS_PER_MS);
+		for (unsigned i = 0; i < CASE_COUNT; i++)
+			assert_int_equal(timer_armed(&all[i]), now_ms < cases[i].after_ms);
+	}
+	assert_true(timers_next_ns(&timers) == UINT64_MAX);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_fires_in_order_of_ticks),
 		cmocka_unit_test(test_past_fires_on_the_next_run),
+		cmocka_unit_test(test_postponed_timers_get_their_time_again_up_to_the_grace),
 		cmocka_unit_test(test_random_against_model),
 	};
 
