@@ -77,9 +77,8 @@ void disk_cool(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
 int disk_sync_map(char *map, size_t bytes);
 
-/* In the last two states, what is stored in a mapping stays in this process until the disk takes it (disk_maps.h). */
-enum disk_state { DISK_WRITES, DISK_FROZEN, DISK_REFUSES };
-enum disk_state disk_state(void);
+/* Whether what is stored in a mapping stays in this process, and is lost if that is unmapped (disk_maps.h). */
+bool disk_is_detached(void);
 
 /*
  * As disk_map(); and disk_is_held() is true of the file, in any process, until disk_release(*hold) or this one's end.

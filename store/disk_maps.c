@@ -4,7 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -16,23 +16,33 @@
 struct mapped_file {
 	struct list link;
 	char *map;
-	size_t bytes, page_count;
+	size_t bytes;
+	size_t detached_bytes; /* Its beginning is private up to here. */
 	int fd;
-	bool is_held;   /* Its descriptor is closed by disk_release(). */
-	bool changed[]; /* by page, since it was detached */
+	bool is_held; /* Its descriptor is closed by disk_release(). */
 };
 
-/* The handlers may take the lock, since no thread touches a mapping that could fault while it has the lock. */
-static pthread_mutex_t maps_lock = PTHREAD_MUTEX_INITIALIZER;
+static atomic_flag maps_lock = ATOMIC_FLAG_INIT;
 static struct list mapped_files = {&mapped_files, &mapped_files}; /* the oldest first */
-static _Atomic enum disk_state maps_state;
-static unsigned detachment_count;
-static size_t map_page_bytes;
-static struct sigaction earlier_on_bus, earlier_on_segv;
+static atomic_bool are_maps_detached;
+static atomic_uint detachment_count;
+static struct sigaction earlier_on_bus;
 
-enum disk_state disk_state(void)
+/* A handler may take no mutex. It may take this lock, since no thread touches a mapping while it has the lock. */
+static void lock_maps(void)
 {
-	return atomic_load(&maps_state);
+	while (atomic_flag_test_and_set(&maps_lock))
+		poll(NULL, 0, 1);
+}
+
+static void unlock_maps(void)
+{
+	atomic_flag_clear(&maps_lock);
+}
+
+bool disk_is_detached(void)
+{
+	return atomic_load(&are_maps_detached);
 }
 
 static struct mapped_file *file_at(const char *address)
@@ -44,130 +54,67 @@ static struct mapped_file *file_at(const char *address)
 }
 
 /* A mapping that replaces another does so in one step. */
-static char *map_file(const struct mapped_file *file, bool is_detached)
+static char *map_part(const struct mapped_file *file, size_t from, size_t to, bool is_detached)
 {
-	return mmap(file->map, file->bytes, is_detached ? PROT_READ : PROT_READ | PROT_WRITE,
-		(is_detached ? MAP_PRIVATE : MAP_SHARED) | (file->map ? MAP_FIXED : 0), file->fd, 0);
+	const int flags = (is_detached ? MAP_PRIVATE | MAP_NORESERVE : MAP_SHARED) | (file->map ? MAP_FIXED : 0);
+
+	return mmap(
+		file->map ? file->map + from : NULL, to - from, PROT_READ | PROT_WRITE, flags, file->fd, (off_t)from);
 }
 
-static void map_again(const struct mapped_file *file, bool is_detached)
+static void set_detached_bytes(struct mapped_file *file, size_t bytes)
 {
-	/* cppcheck-suppress leakReturnValNotUsed ; the new mapping takes the place of file->map */
-	if (map_file(file, is_detached) == MAP_FAILED)
+	const size_t before = file->detached_bytes;
+
+	/* cppcheck-suppress leakReturnValNotUsed ; the new mapping takes the place of a part of file->map */
+	if (bytes != before && map_part(file, MIN(before, bytes), MAX(before, bytes), bytes > before) == MAP_FAILED)
 		abort(); /* The earlier mapping may be gone. */
+	file->detached_bytes = bytes;
 }
 
-/* ---- detaching and attaching ---- */
+/* ---- detaching ---- */
 
 /*
  * A journal is older than the files that forget a call once it has the call's receipt. So it stops last and is written
  * back first, and a crash finds each call in one of them.
  */
-static void detach_files(enum disk_state state)
+static void detach_files(void)
 {
-	atomic_store(&maps_state, state); /* first: whoever has written to a private page then sees it */
+	atomic_store(&are_maps_detached, true); /* first: whoever has written to a private page then sees it */
 	detachment_count++;
-	for (struct list *link = mapped_files.prev; link != &mapped_files; link = link->prev)
-		map_again(container_of(link, struct mapped_file, link), true);
+	list_for_each_reverse (file, &mapped_files, struct mapped_file, link)
+		set_detached_bytes(file, file->bytes);
 }
-
-void disk_maps_detach(void)
-{
-	if (pthread_mutex_trylock(&maps_lock) != 0)
-		return;
-	if (disk_state() == DISK_WRITES)
-		detach_files(DISK_FROZEN);
-	pthread_mutex_unlock(&maps_lock);
-}
-
-/* The first page goes last, since a header tells what the others hold. */
-static int write_changes(struct mapped_file *file)
-{
-	for (size_t page = file->page_count; page-- > 0;) {
-		const size_t at = page * map_page_bytes, bytes = MIN(map_page_bytes, file->bytes - at);
-		ssize_t written;
-
-		if (!file->changed[page])
-			continue;
-		written = pwrite(file->fd, file->map + at, bytes, (off_t)at);
-		if (written != (ssize_t)bytes)
-			return written < 0 ? -errno : -ENOSPC;
-		file->changed[page] = false;
-	}
-	return 0;
-}
-
-/* Meanwhile, a thread that writes to one of the files waits for the lock. */
-static int attach_files(void)
-{
-	int rc = 0;
-
-	if (disk_state() == DISK_WRITES)
-		return 0;
-	list_for_each (file, &mapped_files, struct mapped_file, link)
-		if (rc == 0 && mprotect(file->map, file->bytes, PROT_READ) < 0)
-			rc = -errno;
-	list_for_each (file, &mapped_files, struct mapped_file, link)
-		if (rc == 0)
-			rc = write_changes(file);
-	list_for_each (file, &mapped_files, struct mapped_file, link)
-		if (rc == 0)
-			map_again(file, false);
-	atomic_store(&maps_state, rc == 0 ? DISK_WRITES : DISK_REFUSES);
-	return rc;
-}
-
-int disk_maps_attach(void)
-{
-	int rc;
-
-	pthread_mutex_lock(&maps_lock);
-	rc = attach_files();
-	pthread_mutex_unlock(&maps_lock);
-	return rc;
-}
-
-/* ---- faults ---- */
 
 /* Several threads can fault before the first has detached the files. A second fault means that a page is unreadable. */
-static bool mend_refusal(void)
+static bool mend_fault(const char *address)
 {
 	static _Thread_local unsigned faulted_in;
-	const bool is_first = disk_state() == DISK_WRITES || faulted_in != detachment_count;
+	const struct mapped_file *file = file_at(address);
+	const unsigned before = faulted_in;
 
-	if (disk_state() == DISK_WRITES)
-		detach_files(DISK_REFUSES);
+	if (!file)
+		return false;
+	if (address >= file->map + file->detached_bytes)
+		detach_files();
 	faulted_in = detachment_count;
-	return is_first;
-}
-
-static bool allow_change(struct mapped_file *file, const char *address)
-{
-	const size_t page = (size_t)(address - file->map) / map_page_bytes;
-
-	if (disk_state() == DISK_WRITES)
-		return true;
-	file->changed[page] = true;
-	return mprotect(file->map + page * map_page_bytes, map_page_bytes, PROT_READ | PROT_WRITE) == 0;
+	return faulted_in != before;
 }
 
 /* The instruction is repeated afterwards, so a fault that was not mended comes again, for the earlier handler. */
-static void on_fault(int number, siginfo_t *info, void *context)
+static void on_bus_error(int number, siginfo_t *info, void *)
 {
 	const bool is_sent = info->si_code <= 0;
 	const int earlier_errno = errno;
-	struct mapped_file *file;
 	bool is_mended = false;
 
-	(void)context;
 	if (!is_sent) {
-		pthread_mutex_lock(&maps_lock);
-		file = file_at(info->si_addr);
-		is_mended = file && (number == SIGBUS ? mend_refusal() : allow_change(file, info->si_addr));
-		pthread_mutex_unlock(&maps_lock);
+		lock_maps();
+		is_mended = mend_fault(info->si_addr);
+		unlock_maps();
 	}
 	if (!is_mended)
-		sigaction(number, number == SIGBUS ? &earlier_on_bus : &earlier_on_segv, NULL);
+		sigaction(number, &earlier_on_bus, NULL);
 	if (is_sent)
 		raise(number);
 	errno = earlier_errno;
@@ -175,32 +122,108 @@ static void on_fault(int number, siginfo_t *info, void *context)
 
 void disk_maps_catch_faults(void)
 {
-	const struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO};
+	sigaction(SIGBUS, &(struct sigaction){.sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO}, &earlier_on_bus);
+}
 
-	sigaction(SIGBUS, &action, &earlier_on_bus);
-	sigaction(SIGSEGV, &action, &earlier_on_segv);
+/* ---- attaching ---- */
+
+/* A file is attached from its end, since its header tells what the rest holds. */
+struct detached_piece {
+	struct mapped_file *file; /* NULL: all are attached */
+	char *map;
+	size_t from, to;
+};
+
+static struct detached_piece next_piece(void)
+{
+	struct detached_piece piece = {};
+
+	lock_maps();
+	list_for_each (file, &mapped_files, struct mapped_file, link) {
+		const size_t to = file->detached_bytes;
+
+		if (to && !piece.file)
+			piece = (struct detached_piece){file, file->map, to - 1 - (to - 1) % DISK_MAPS_PIECE_BYTES, to};
+	}
+	if (!piece.file)
+		atomic_store(&are_maps_detached, false);
+	unlock_maps();
+	return piece;
+}
+
+/* Writing all blocks would take room for a copy of each. */
+static int write_differences(const struct detached_piece *piece)
+{
+	enum { BLOCK_BYTES = 4096 };
+	char in_file[BLOCK_BYTES];
+
+	for (size_t to = piece->to, at; to > piece->from; to = at) {
+		ssize_t done;
+
+		at = to - 1 - (to - 1) % BLOCK_BYTES;
+		done = pread(piece->file->fd, in_file, to - at, (off_t)at);
+		if (done == (ssize_t)(to - at) && memcmp(in_file, piece->map + at, to - at) != 0)
+			done = pwrite(piece->file->fd, piece->map + at, to - at, (off_t)at);
+		if (done != (ssize_t)(to - at))
+			return done < 0 ? -errno : -EIO;
+	}
+	return 0;
+}
+
+/* It gives up if the disk has refused a write since `detachment_count` was `count`, or it might go on for ever. */
+static int attach_piece(unsigned count)
+{
+	const struct detached_piece piece = next_piece();
+	int rc;
+
+	if (!piece.file)
+		return 0;
+	rc = write_differences(&piece);
+	lock_maps();
+	if (rc == 0 && detachment_count != count)
+		rc = -ENOSPC;
+	if (rc == 0)
+		set_detached_bytes(piece.file, piece.from);
+	unlock_maps();
+	return rc;
+}
+
+int disk_maps_attach(struct disk_maps_writers *writers)
+{
+	const unsigned count = detachment_count;
+	int rc = 0;
+
+	for (struct detached_piece piece; rc == 0 && (piece = next_piece()).file;) {
+		/* The disk is read before the pause. If the file has just been unmapped, this does no harm. */
+		madvise(piece.map + piece.from, piece.to - piece.from, MADV_POPULATE_READ);
+		if (writers)
+			writers->pause(writers);
+		rc = attach_piece(count);
+		if (writers)
+			writers->resume(writers);
+	}
+	return rc;
 }
 
 /* ---- mapping ---- */
 
 static int add_file(char **map, int fd, size_t bytes, bool is_held)
 {
-	const size_t page_bytes = (size_t)getpagesize(), page_count = howmany(bytes, page_bytes);
-	struct mapped_file *file = calloc(1, sizeof(*file) + page_count);
+	struct mapped_file *file = malloc(sizeof(*file));
 	int rc;
 
 	if (!file)
 		return -ENOMEM;
-	*file = (struct mapped_file){.bytes = bytes, .page_count = page_count, .fd = fd, .is_held = is_held};
-	pthread_mutex_lock(&maps_lock);
-	map_page_bytes = page_bytes;
-	file->map = map_file(file, disk_state() != DISK_WRITES);
+	lock_maps();
+	*file = (struct mapped_file){
+		.bytes = bytes, .detached_bytes = disk_is_detached() ? bytes : 0, .fd = fd, .is_held = is_held};
+	file->map = map_part(file, 0, bytes, disk_is_detached());
 	rc = file->map == MAP_FAILED ? -errno : 0;
 	if (rc == 0) {
 		list_append(&mapped_files, &file->link);
 		*map = file->map;
 	}
-	pthread_mutex_unlock(&maps_lock);
+	unlock_maps();
 	if (rc < 0)
 		free(file);
 	return rc;
@@ -240,22 +263,15 @@ int disk_map(char **map, const char *path, size_t bytes)
 	return disk_map_held(map, path, bytes, NULL);
 }
 
-static bool has_changes(const struct mapped_file *file)
-{
-	return disk_state() != DISK_WRITES && memchr(file->changed, 1, file->page_count);
-}
-
 void disk_unmap(char *map, size_t bytes)
 {
 	struct mapped_file *file;
 
-	pthread_mutex_lock(&maps_lock);
+	lock_maps();
 	file = file_at(map);
-	if (file && has_changes(file))
-		(void)attach_files(); /* If it fails, the changes are lost as in a crash. */
 	if (file)
 		list_remove(&file->link);
-	pthread_mutex_unlock(&maps_lock);
+	unlock_maps();
 	munmap(map, bytes);
 	if (file && !file->is_held)
 		close(file->fd);
@@ -264,7 +280,7 @@ void disk_unmap(char *map, size_t bytes)
 
 int disk_sync_map(char *map, size_t bytes)
 {
-	if (disk_state() != DISK_WRITES)
+	if (disk_is_detached())
 		return -EIO;
 	return msync(map, bytes, MS_SYNC) < 0 ? -errno : 0;
 }

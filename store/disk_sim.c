@@ -454,18 +454,13 @@ int disk_sync_map(char *map, size_t bytes)
 	return -ENOTSUP;
 }
 
-/* The simulated disk writes in place, and never freezes. */
-enum disk_state disk_state(void)
+/* The simulated disk writes in place, so a file's memory never faults. */
+bool disk_is_detached(void)
 {
-	return DISK_WRITES;
+	return false;
 }
 
-/* A simulated file's memory never faults, so there is nothing to detach. */
-void disk_maps_detach(void)
-{
-}
-
-int disk_maps_attach(void)
+int disk_maps_attach(struct disk_maps_writers *)
 {
 	return 0;
 }

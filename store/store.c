@@ -12,7 +12,7 @@
 #include "core/clock.h"
 #include "core/spawner.h"
 #include "core/why.h"
-#include "store/disk.h"
+#include "store/disk_maps.h"
 #include "store/failure.h"
 #include "store/journal_list.h"
 #include "store/migrate/schema_9.h"
@@ -285,6 +285,7 @@ void store_close(struct store *store)
 {
 	vault_thread_close(&store->keeper);
 	close_threads(store);
+	(void)disk_maps_attach(NULL); /* If it fails, the changes are lost as in a crash. */
 	journals_close(&store->journals);
 	free(store->data_dir);
 	if (store->recents)
@@ -323,6 +324,11 @@ const struct interrupted_call *store_interrupted_runs(const struct store *store)
 	return store->journals.of_runs;
 }
 
+struct shard *store_writer_thread(struct store *store)
+{
+	return &store->writer.shard;
+}
+
 bool store_writable(const struct store *store)
 {
 	return writer_takes_receipts(&store->writer);
@@ -333,7 +339,7 @@ void store_explain_failure(const struct store *store, char *why, size_t why_byte
 	char failure[KV_FAILURE_BYTES];
 
 	kv_failure(store->kv, failure);
-	if (disk_state() == DISK_REFUSES)
+	if (disk_is_detached())
 		snprintf(why, why_bytes, "the file system takes no more changes to the journals");
 	else if (!atomic_load(&store->writer.failing) && atomic_load(&store->writer.nearly_full_count))
 		snprintf(why, why_bytes, "a journal is nearly full");

@@ -54,7 +54,7 @@ static int share_journals(struct store *store, char *why, size_t why_bytes)
 	struct writer *writer = &store->writer;
 	int rc = 0;
 
-	if (atomic_load(&writer->failing) || disk_state() != DISK_WRITES)
+	if (atomic_load(&writer->failing) || disk_is_detached())
 		return fail_why(-EIO, why, why_bytes, "the store cannot commit at the moment");
 	if (writer->durability == DURABILITY_RELAXED && !writer->spool)
 		rc = journals_open_spare(&store->journals, &writer->spool, why, why_bytes);

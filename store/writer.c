@@ -92,8 +92,7 @@ static void send_back_uncommitted(struct writer *writer)
 	for (struct port *port = writer->ports; port < writer->ports + writer->port_count; port++) {
 		int rc = port->first && writer->durability == DURABILITY_POWER ? journal_sync(port->journal) : 0;
 
-		send_back(
-			writer, port, UINT64_MAX, rc == 0 || rc == -ENOSPC || disk_state() == DISK_REFUSES ? 0 : -EIO);
+		send_back(writer, port, UINT64_MAX, rc == 0 || rc == -ENOSPC || disk_is_detached() ? 0 : -EIO);
 	}
 }
 
@@ -428,7 +427,7 @@ int writer_append(
 	note_used(writer, port, shard);
 	/* While the journal is detached from its file, only a commit makes a receipt survive a crash. */
 	if (writer->durability == DURABILITY_RELAXED ||
-		(writer->durability == DURABILITY_PROCESS && disk_state() == DISK_WRITES))
+		(writer->durability == DURABILITY_PROCESS && !disk_is_detached()))
 		return 1;
 	if (writer->durability == DURABILITY_PROCESS && atomic_load(&writer->failing)) /* no commit is in sight */
 		return 1;
@@ -450,7 +449,7 @@ bool writer_takes_receipts(const struct writer *writer)
 {
 	return !atomic_load_explicit(&writer->failing, memory_order_relaxed) &&
 	       atomic_load_explicit(&writer->nearly_full_count, memory_order_relaxed) == 0 &&
-	       disk_state() != DISK_REFUSES;
+	       !disk_is_detached();
 }
 
 static void init_port(struct port *port, struct writer *writer, struct journal *journal)

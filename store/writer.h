@@ -70,6 +70,8 @@ int writer_start(struct writer *writer);
 int writer_stop(struct writer *writer);
 void writer_close(struct writer *writer);
 
+struct shard *store_writer_thread(struct store *store); /* store.c */
+
 /* On a shard; see store_append(). */
 int writer_append(
 	struct writer *writer, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);

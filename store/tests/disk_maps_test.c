@@ -1,12 +1,10 @@
-/* Mapped files that are detached from their disk. Real freezes and full disks are in e2e/scarcity. */
+/* Mapped files that are detached from their disk. Real full disks are in e2e/scarcity. */
 #include "store/disk_maps.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -15,7 +13,8 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-enum { FILE_BYTES = 256 << 10, LAST = FILE_BYTES - 1, FILE_COUNT = 2 };
+/* The last piece ends within a page, as that of a file of interim receipts may. */
+enum { PIECE_COUNT = 2, FILE_BYTES = DISK_MAPS_PIECE_BYTES + 4608, LAST = FILE_BYTES - 1, FILE_COUNT = 2 };
 
 static char folder[64], paths[FILE_COUNT][128], *maps[FILE_COUNT];
 
@@ -74,7 +73,7 @@ static int attach_with_files_up_to(rlim_t bytes)
 
 	assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){bytes, before.rlim_max}), 0);
-	rc = disk_maps_attach();
+	rc = disk_maps_attach(NULL);
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
 	return rc;
 }
@@ -84,78 +83,112 @@ static int attach_with_files_up_to(rlim_t bytes)
 SPEC(changes_wait_in_memory_until_the_files_are_attached)
 {
 	disk_maps_catch_faults();
-	disk_maps_detach();
+	send_bus_error(maps[0]);
 	write_byte(0, LAST, 'b');
-	assert_int_equal(disk_state(), DISK_FROZEN);
 	assert_int_equal(maps[0][0], 'a');
 	assert_int_equal(byte_in_file(0, LAST), 0);
 	assert_int_equal(disk_sync_map(maps[0], FILE_BYTES), -EIO);
-	assert_int_equal(disk_maps_attach(), 0);
+	assert_int_equal(disk_maps_attach(NULL), 0);
 	assert_int_equal(byte_in_file(0, LAST), 'b');
 	write_byte(0, 0, 'c');
+	write_byte(1, LAST, 'c');
 	assert_int_equal(byte_in_file(0, 0), 'c');
+	assert_int_equal(byte_in_file(1, LAST), 'c');
 }
 
 SPEC(a_bus_error_detaches_all_files_and_no_header_gets_ahead)
 {
 	disk_maps_catch_faults();
 	send_bus_error(maps[1]);
-	assert_int_equal(disk_state(), DISK_REFUSES);
+	assert_true(disk_is_detached());
 	write_byte(0, 0, 'b');
 	write_byte(0, LAST, 'b');
 	write_byte(1, 0, 'b');
 	assert_int_equal(attach_with_files_up_to(FILE_BYTES / 2), -EFBIG);
-	assert_int_equal(disk_state(), DISK_REFUSES);
+	assert_true(disk_is_detached());
 	assert_int_equal(byte_in_file(0, 0), 'a');
 	assert_int_equal(byte_in_file(1, 0), 'a');
 	write_byte(0, 0, 'c');
-	assert_int_equal(disk_maps_attach(), 0);
-	assert_int_equal(disk_state(), DISK_WRITES);
+	assert_int_equal(disk_maps_attach(NULL), 0);
+	assert_false(disk_is_detached());
 	assert_int_equal(byte_in_file(0, 0), 'c');
 	assert_int_equal(byte_in_file(0, LAST), 'b');
 	assert_int_equal(byte_in_file(1, 0), 'b');
 }
 
-SPEC(unmapping_writes_the_changes_back)
+SPEC(blocks_that_have_not_changed_need_no_room)
 {
 	disk_maps_catch_faults();
-	disk_maps_detach();
-	write_byte(1, 0, 'b');
+	send_bus_error(maps[0]);
+	write_byte(0, 0, 'b');
+	assert_int_equal(attach_with_files_up_to(4096), 0);
+	assert_int_equal(byte_in_file(0, 0), 'b');
+}
+
+SPEC(a_file_that_is_mapped_meanwhile_is_detached_too)
+{
+	disk_maps_catch_faults();
+	send_bus_error(maps[0]);
 	disk_unmap(maps[1], FILE_BYTES);
-	assert_int_equal(byte_in_file(1, 0), 'b');
 	assert_int_equal(disk_map(&maps[1], paths[1], FILE_BYTES), 0);
+	write_byte(1, 0, 'b');
+	assert_int_equal(byte_in_file(1, 0), 'a');
+	assert_int_equal(disk_maps_attach(NULL), 0);
+	assert_int_equal(byte_in_file(1, 0), 'b');
 }
 
-static atomic_bool stops;
-static _Atomic uint64_t added_count;
-
-static void *add_until_stopped(void *counter)
+static void do_nothing(struct disk_maps_writers *)
 {
-	while (!stops) {
-		atomic_fetch_add((_Atomic uint64_t *)counter, 1);
-		added_count++;
-	}
-	return NULL;
 }
 
-SPEC(no_write_of_another_thread_is_lost)
+static void fault_in_attached_piece(struct disk_maps_writers *)
 {
-	uint64_t *counter = (uint64_t *)(void *)(maps[0] + sizeof(*counter));
-	pthread_t thread;
+	send_bus_error(maps[0] + LAST);
+}
 
+SPEC(a_bus_error_ends_attaching_and_loses_no_change)
+{
 	disk_maps_catch_faults();
-	assert_int_equal(pthread_create(&thread, NULL, add_until_stopped, counter), 0);
-	for (unsigned round = 0; round < 200; round++) {
-		const uint64_t before = added_count;
+	send_bus_error(maps[0]);
+	write_byte(0, LAST, 'b');
+	write_byte(0, 0, 'b');
+	write_byte(1, 0, 'b');
+	assert_int_equal(disk_maps_attach(&(struct disk_maps_writers){do_nothing, fault_in_attached_piece}), -ENOSPC);
+	assert_true(disk_is_detached());
+	write_byte(0, LAST, 'c');
+	assert_int_equal(byte_in_file(0, LAST), 'b');
+	assert_int_equal(byte_in_file(0, 0), 'a');
+	assert_int_equal(disk_maps_attach(NULL), 0);
+	assert_int_equal(byte_in_file(0, LAST), 'c');
+	assert_int_equal(byte_in_file(0, 0), 'b');
+	assert_int_equal(byte_in_file(1, 0), 'b');
+}
 
-		disk_maps_detach();
-		while (added_count == before)
-			usleep(10);
-		assert_int_equal(disk_maps_attach(), 0);
-	}
-	stops = true;
-	assert_int_equal(pthread_join(thread, NULL), 0);
-	assert_int_equal(*counter, added_count);
+static unsigned pause_count;
+
+/* As a thread does that runs until the pause, and again right after it. */
+static void count_in_each_piece(struct disk_maps_writers *)
+{
+	for (unsigned file = 0; file < FILE_COUNT; file++)
+		for (size_t at = 1; at < FILE_BYTES; at += DISK_MAPS_PIECE_BYTES)
+			maps[file][at]++;
+}
+
+static void count_and_pause(struct disk_maps_writers *writers)
+{
+	count_in_each_piece(writers);
+	pause_count++;
+}
+
+SPEC(no_write_between_two_pauses_is_lost)
+{
+	disk_maps_catch_faults();
+	send_bus_error(maps[0]);
+	assert_int_equal(disk_maps_attach(&(struct disk_maps_writers){count_and_pause, count_in_each_piece}), 0);
+	assert_int_equal(pause_count, FILE_COUNT * PIECE_COUNT);
+	for (unsigned file = 0; file < FILE_COUNT; file++)
+		for (size_t at = 1; at < FILE_BYTES; at += DISK_MAPS_PIECE_BYTES)
+			assert_int_equal(byte_in_file(file, at), 2 * pause_count);
 }
 
 SPEC(a_page_that_cannot_be_read_still_ends_the_process)
@@ -180,8 +213,10 @@ SPEC(a_page_that_cannot_be_read_still_ends_the_process)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {CASE(changes_wait_in_memory_until_the_files_are_attached),
-		CASE(a_bus_error_detaches_all_files_and_no_header_gets_ahead), CASE(unmapping_writes_the_changes_back),
-		CASE(no_write_of_another_thread_is_lost), CASE(a_page_that_cannot_be_read_still_ends_the_process)};
+		CASE(a_bus_error_detaches_all_files_and_no_header_gets_ahead),
+		CASE(blocks_that_have_not_changed_need_no_room), CASE(a_file_that_is_mapped_meanwhile_is_detached_too),
+		CASE(a_bus_error_ends_attaching_and_loses_no_change), CASE(no_write_between_two_pauses_is_lost),
+		CASE(a_page_that_cannot_be_read_still_ends_the_process)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

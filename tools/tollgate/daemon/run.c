@@ -308,6 +308,7 @@ static uint64_t serve(struct run *run)
 			return 0;
 		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
 			return node_settings(run->node)->drain.announce_ns;
+		run_watch_attach_files(&run->watch, &run->control.systemd);
 		if (atomic_load(&gateway->retired)) {
 			run_watch_retire(&run->watch);
 			refuse_reloads(run);

@@ -136,9 +136,9 @@ static const struct {
 	{SCMP_SYS(mmap), {2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0}},
 	{SCMP_SYS(mprotect), {2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0}},
 	{SCMP_SYS(clone), {0, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD}},
-	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET, 0}}, {SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET6, 0}},
+	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET, 0}},
+	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET6, 0}},
 	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_UNIX, 0}}, /* from a retired process to the serving one */
-	{SCMP_SYS(splice), {4, SCMP_CMP_EQ, 1, 0}},       /* store/disk_watch.h */
 	{SCMP_SYS(prctl), {0, SCMP_CMP_EQ, PR_SET_NAME, 0}},
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FS_IOC_GETVERSION, 0}}, /* RocksDB's identity of a file */
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FIONREAD, 0}},          /* getaddrinfo() */

@@ -1,17 +1,22 @@
 #include "tools/tollgate/daemon/run_watch.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
+#include "core/shard_pause.h"
+#include "route/cluster/cluster.h"
+#include "route/control/tenancy/tenancy.h"
 #include "route/outputs/telemetry/live_feed.h"
 #include "route/outputs/telemetry/telemetry.h"
 #include "store/damage.h"
-#include "store/disk_watch.h"
+#include "store/disk_maps.h"
 #include "store/failure.h"
-#include "store/succession.h"
+#include "store/writer.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 void run_say_data_dir(const struct run_config *config, const char *data_dir)
@@ -77,7 +82,6 @@ static void watch_store(struct run_watch *watch, const struct process_metrics *p
 			"tollgate: the store cannot commit, and calls get 503: %s; its disk has %" PRIu64 " bytes free",
 			why, metric_get(&process->disk_free_bytes));
 	}
-	disk_watch_share(store_has_predecessors(store) || store_is_retired(store));
 	if (!failing && watch->store_failing)
 		run_say(watch->config, LOG_INFO, "tollgate: the store commits again");
 	watch->failed_commits = failed_commits;
@@ -124,21 +128,63 @@ void run_watch_tick(struct run_watch *watch)
 	watch_descriptors(watch, process);
 }
 
+/* The threads that write to mapped files. */
+struct map_writers {
+	struct disk_maps_writers base;
+	struct node *node;
+	unsigned paused_count;
+	struct shard_pause pauses[3 + SETTINGS_SHARDS_MAX];
+};
+
+/* Those whose turns can be long come first, so that no stream waits for them. */
+static void pause_map_writers(struct disk_maps_writers *base)
+{
+	struct map_writers *writers = container_of(base, struct map_writers, base);
+	const struct services *services = &node_gateway(writers->node)->services;
+
+	shard_pause(tenancy_thread(services->tenancy), &writers->pauses[writers->paused_count++]);
+	shard_pause(store_writer_thread(services->store), &writers->pauses[writers->paused_count++]);
+	if (CONFIG(CLUSTER) && services->cluster)
+		shard_pause(cluster_thread(services->cluster), &writers->pauses[writers->paused_count++]);
+	for (unsigned i = 0; i < services->shard_count; i++)
+		shard_pause(node_shard(writers->node, i), &writers->pauses[writers->paused_count++]);
+}
+
+static void resume_map_writers(struct disk_maps_writers *base)
+{
+	struct map_writers *writers = container_of(base, struct map_writers, base);
+
+	while (writers->paused_count)
+		shard_resume(&writers->pauses[--writers->paused_count]);
+}
+
+/* A disk can show room and still refuse, slowly. So the longer an attempt takes, the later the next one comes. */
+void run_watch_attach_files(struct run_watch *watch, const struct systemd *systemd)
+{
+	struct map_writers writers;
+	uint64_t began_ns, ended_ns;
+
+	if (!disk_is_detached() || (began_ns = clock_monotonic_ns()) < watch->next_attach_ns ||
+		disk_free_bytes(node_settings(watch->node)->data_dir) < DISK_MAPS_PIECE_BYTES)
+		return;
+	writers = (struct map_writers){.base = {pause_map_writers, resume_map_writers}, .node = watch->node};
+	systemd_set_busy(systemd, true);
+	(void)disk_maps_attach(&writers.base); /* watch_store() logs the outcome. */
+	systemd_set_busy(systemd, false);
+	ended_ns = clock_monotonic_ns();
+	watch->next_attach_ns = ended_ns + MIN(NS_PER_S + 10 * (ended_ns - began_ns), 10 * NS_PER_S);
+}
+
 void run_watch_open(struct run_watch *watch, struct run_config *config, struct node *node)
 {
-	int rc = disk_watch_start(node_settings(node)->data_dir);
-
 	*watch = (struct run_watch){.config = config, .node = node};
 	config->log = node_gateway(node)->log;
-	if (rc < 0)
-		run_say(config, LOG_WARN, "tollgate: cannot start the threads that watch the disk: %s", strerror(-rc));
 	process_sampler_open(&watch->sampler, node_settings(node)->data_dir);
 	run_watch_tick(watch);
 }
 
 void run_watch_retire(struct run_watch *watch)
 {
-	disk_watch_share(true);
 	atomic_store(&node_gateway(watch->node)->services.telemetry->live->ended, true);
 }
 

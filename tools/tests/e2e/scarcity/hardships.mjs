@@ -6,6 +6,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { whileStopped } from "../support/harness.mjs";
 import { DESCRIPTORS, inWords } from "./world.mjs";
 
@@ -21,6 +22,30 @@ async function begin(world, count, fields) {
   const calls = times(count, () => world.call({ ...fields, until }));
   await world.until(() => calls.every((call) => call.billedCount || call.hasEnded), "the calls reach the provider");
   return { calls, answer: resolve, end: () => (resolve(), ends(world, calls)) };
+}
+
+// Streams to which the provider adds a numbered word every 50 ms. end() checks that each client has read them all.
+async function beginTalking(world, count, fields) {
+  function onPiece(piece) {
+    this.longestPauseMs = Math.max(this.longestPauseMs ?? 0, Date.now() - (this.readMs ?? Infinity));
+    this.readMs = Date.now();
+    this.text = (this.text ?? "") + piece;
+  }
+  const { calls, end } = await begin(world, count, { ...fields, stream: true, onPiece }),
+    said = [];
+  const talk = setInterval(() => {
+    said.push(`word-${said.length}`);
+    for (const call of calls) call.say?.(said.at(-1));
+  }, 50).unref();
+  return {
+    async end() {
+      clearInterval(talk);
+      await end();
+      for (const call of calls) assert.ok(String(call.text?.match(/word-\d+/g)) === String(said), inWords(call));
+      const longestMs = Math.max(...calls.map(({ longestPauseMs }) => longestPauseMs));
+      console.log(`${world.hardship}, on ${world.fileSystem}: a stream paused for at most ${longestMs} ms`);
+    },
+  };
 }
 
 async function assertFlowing(world, { calls }) {
@@ -56,7 +81,8 @@ async function recovers(world) {
 export const HARDSHIPS = {
   async "a full disk"(world, below) {
     const streams = await begin(world, 10 + below(20), { stream: true }),
-      stored = await begin(world, 1 + below(4), { target: STORED });
+      stored = await begin(world, 1 + below(4), { target: STORED }),
+      lasting = await beginTalking(world, 4);
     if (world.fileSystem !== "xfs" || world.memoryMib > 512) takeBackLog(world);
     await world.disk.fill();
     await callUntilRefused(world);
@@ -65,20 +91,29 @@ export const HARDSHIPS = {
     assert.equal(await world.statusOf("/healthz"), 200);
     await world.disk.free();
     await recovers(world);
+    await lasting.end();
   },
 
-  async "a frozen disk"(world, below) {
-    const streams = await begin(world, 8, { stream: true }),
-      ending = await begin(world, 4 + below(20));
-    await world.disk.freeze();
-    ending.answer();
-    const late = await begin(world, 4, { stream: true });
-    await assertFlowing(world, streams);
-    await assertFlowing(world, late);
-    assert.equal(await world.statusOf("/healthz"), 200);
-    assert.deepEqual(ending.calls.filter(({ hasEnded }) => hasEnded).map(inWords), [], "a crash would lose receipts");
-    await world.disk.thaw();
-    await Promise.all([ending.end(), streams.end(), late.end()]);
+  // The streams are too many for a worker thread to read all in its first turn after the thaw.
+  async "a disk that is frozen for five seconds"(world, below) {
+    const streams = await beginTalking(world, 120, { model: "hasty" });
+    const load = setInterval(() => world.call({ model: "hasty", stream: below(2) === 0 }), 50);
+    try {
+      const first = world.calls.length;
+      await world.until(() => world.calls[first + 20]?.hasEnded, "the load is served");
+      await world.disk.freeze();
+      const late = times(8, () => world.call({ node: world.node }));
+      await sleep(5000); // The freeze's length is the subject.
+      const endedEarly = late.filter(({ hasEnded }) => hasEnded);
+      await world.disk.thaw();
+      assert.deepEqual(endedEarly.map(inWords), [], "a crash would lose receipts");
+      const next = world.calls.length;
+      await world.until(() => world.calls[next + 20]?.hasEnded, "the load is served again");
+    } finally {
+      clearInterval(load);
+      await streams.end();
+    }
+    await ends(world, world.calls);
   },
 
   async "a freeze while the gateway is paused"(world) {

@@ -3,7 +3,7 @@
 import { seeded } from "../support/damage.mjs";
 import { needRoot } from "../support/privileges.mjs";
 import { HARDSHIPS } from "./hardships.mjs";
-import { openWorld } from "./world.mjs";
+import { openClusterWorld, openWorld } from "./world.mjs";
 
 const FILE_SYSTEMS = ["ext4", "xfs", "btrfs"],
   MEMORIES_MIB = [1024, 512];
@@ -21,7 +21,7 @@ async function play(world, seed) {
   await world.node.stop();
 }
 
-export const suites = Array.from({ length: LAST - FIRST + 1 }, (_, i) => {
+const ofSeeds = Array.from({ length: LAST - FIRST + 1 }, (_, i) => {
   const seed = FIRST + i,
     fileSystem = FILE_SYSTEMS[seed % FILE_SYSTEMS.length],
     memoryMib = MEMORIES_MIB[seed % MEMORIES_MIB.length];
@@ -31,3 +31,18 @@ export const suites = Array.from({ length: LAST - FIRST + 1 }, (_, i) => {
     tests: { "each billed call is delivered, and booked once": (world) => play(world, seed) },
   };
 });
+
+const ofCluster = {
+  name: "a cluster whose owner is on ext4",
+  open: (build) => (needRoot("mount an image"), openClusterWorld(build, "ext4")),
+  tests: {
+    async "a freeze breaks no stream and loses no receipt"(world) {
+      world.hardship = "a disk that is frozen for five seconds";
+      await HARDSHIPS[world.hardship](world, seeded(FIRST));
+      await world.cluster.joined();
+      await world.judge();
+    },
+  },
+};
+
+export const suites = [...ofSeeds, ofCluster];

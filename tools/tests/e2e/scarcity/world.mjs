@@ -7,6 +7,7 @@ import http from "node:http";
 import { admin } from "../support/admin.mjs";
 import { chatAnswer, chatEnd, chatUsage } from "../support/billed.mjs";
 import { open, send } from "../support/client.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
 import { headOf, openGateway } from "../support/gateway.mjs";
 import { KEY, PATIENT, eventually } from "../support/harness.mjs";
 import { EVENTS, chunk } from "../support/scripted_provider.mjs";
@@ -21,8 +22,8 @@ const VECTOR = Buffer.from(`[${Array(3072).fill("-0.012345678901234567")}]`);
 
 // The prompt's further bytes go between the two parts.
 const BODIES = {
-  "/v1/chat/completions": (mark, { stream = false }) => [
-    `{"model":"m","stream":${stream},"messages":[{"role":"user","content":"${mark}`,
+  "/v1/chat/completions": (mark, { model = "m", stream = false }) => [
+    `{"model":"${model}","stream":${stream},"messages":[{"role":"user","content":"${mark}`,
     '"}]}',
   ],
   "/v1/responses": (mark) => [`{"model":"m","input":"${mark}`, '"}'],
@@ -32,13 +33,20 @@ const BODIES = {
   ],
 };
 
-const configuration = (world, keyCount) => `${headOf({ port: world.port, data: `${world.disk.path}/data` })}shards: 2
+const providerOf = (world) =>
+  `kind: openai_compatible, base_url: "http://127.0.0.1:${world.provider.address().port}/v1", credentials: [{ api_key: made-up }]`;
+
+// The timeouts of `hasty` are shorter than a freeze.
+const configuration = (world, keyCount, { port, data }) => `${headOf({ port, data })}shards: 2
 log: { access: false }
 routing: { ${PATIENT} }
 http: { overload_delay_ms: 600000, head_timeout_ms: 600000 }
-providers: [{ name: p, kind: openai_compatible, base_url: "http://127.0.0.1:${world.provider.address().port}/v1", credentials: [{ api_key: made-up }] }]
+providers:
+  - { name: p, ${providerOf(world)} }
+  - { name: hasty, ${providerOf(world)}, timeouts: { connect_ms: 3000, first_token_ms: 3000, idle_ms: 3000 } }
 models:
   - { id: m, provider: p, price: { input: 1, output: 1 } }
+  - { id: hasty, provider: hasty, price: { input: 1, output: 1 } }
   - { id: e, provider: p, price: { input: 1, output: 0 } }
 keys:
   - { name: all, secret: ${KEY}, budget: { monthly_usd: 1000000 }, runs: { max_calls: 1000000 } }
@@ -49,6 +57,7 @@ function edgesOf(message, seen = {}) {
   Object.assign(seen, { bytes: 0, head: "", tail: "" });
   message.on("data", (piece) => {
     seen.bytes += piece.length;
+    seen.onPiece?.(piece);
     if (seen.head.length < EDGE_BYTES) seen.head += piece.subarray(0, EDGE_BYTES);
     seen.tail = (seen.tail + piece.subarray(-EDGE_BYTES)).slice(-EDGE_BYTES);
   });
@@ -91,7 +100,7 @@ class World {
   calls = [];
   agent = new http.Agent({ keepAlive: true });
 
-  // `until` delays the provider's answer. A call that `mayBeRefused` need not be served unless it is billed.
+  // `until` delays the provider's answer, and `onPiece` gets what the client reads. A call that `mayBeRefused` need not be served unless it is billed.
   call({ target = "/v1/chat/completions", prompt = "", tags = [], agent = this.agent, ...fields } = {}) {
     const number = this.calls.length,
       call = { number, billedCount: 0, hardship: this.hardship, ...fields };
@@ -102,7 +111,8 @@ class World {
       "x-gateway-run": `run-${number % 50}`,
       "x-gateway-tags": [`call=${number}`, ...tags].join(),
     };
-    const request = open(this.node, "POST", target, { agent, headers });
+    const node = call.node ?? this.cluster?.nodes[number % this.cluster.nodes.length] ?? this.node;
+    const request = open(node, "POST", target, { agent, headers });
     request.write(before);
     request.write(prompt);
     call.ended = once(request.end(after), "response")
@@ -138,11 +148,11 @@ class World {
 
   start() {
     const wrapper = [...this.cgroup.wrapper, "prlimit", `--nofile=${DESCRIPTORS}`];
-    return this.node.start(configuration(this, 0), { wrapper });
+    return this.node.start(configuration(this, 0, this), { wrapper });
   }
 
   reload(keyCount) {
-    return this.node.gateway.reload(configuration(this, keyCount));
+    return this.node.gateway.reload(configuration(this, keyCount, this));
   }
 
   // Compares the provider's bill with what the clients got, and with the receipts.
@@ -171,25 +181,40 @@ class World {
     this.agent.destroy();
     this.provider?.close().closeAllConnections();
     await this.disk?.thaw().catch(() => {});
+    for (const node of this.cluster?.nodes ?? []) await node.kill();
     await this.node?.gateway?.kill();
-    await Promise.all([this.disk?.close(), this.cgroup?.close()]);
-    if (this.node) fs.rmSync(this.node.folder, { recursive: true });
+    await Promise.all([this.disk?.close(), this.cgroup?.close(), this.cluster?.close()]);
+    if (this.node?.folder) fs.rmSync(this.node.folder, { recursive: true });
   }
 }
 
-export async function openWorld(build, fileSystem, memoryMib) {
-  const world = Object.assign(new World(), { fileSystem, memoryMib });
+async function openWith(fields, startNodes) {
+  const world = Object.assign(new World(), fields);
   try {
-    world.cgroup = await openCgroup(memoryMib);
-    world.disk = await openDisk(fileSystem, DISK_MIB);
+    world.disk = await openDisk(world.fileSystem, DISK_MIB);
+    world.data = `${world.disk.path}/data`;
     world.provider = http.createServer({ keepAliveTimeout: 0 }, (...both) => serve(world.calls, ...both));
     await once(world.provider.listen(0, "127.0.0.1"), "listening");
-    world.node = await openGateway(build);
-    world.port = world.node.port;
-    await world.start();
+    await startNodes(world);
   } catch (error) {
     await world.close();
     throw error;
   }
   return world;
 }
+
+export const openWorld = (build, fileSystem, memoryMib) =>
+  openWith({ fileSystem, memoryMib }, async (world) => {
+    world.cgroup = await openCgroup(memoryMib);
+    world.node = await openGateway(build);
+    world.port = world.node.port;
+    await world.start();
+  });
+
+// Three voters get the calls in turn. The first owns the workspace, and has the disk.
+export const openClusterWorld = (build, fileSystem) =>
+  openWith({ fileSystem }, async (world) => {
+    const config = ({ name, port, data }) => configuration(world, 0, { port, data: name === "n1" ? world.data : data });
+    world.cluster = await openCluster(build, { nodes: 3, voters: true, config });
+    [world.node] = world.cluster.nodes;
+  });
