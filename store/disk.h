@@ -40,16 +40,16 @@ static inline int disk_has_name(const char *directory, const char *name)
 }
 
 /* Names made, replaced and removed in `directory` before are on the disk then; until then a power cut may undo each. */
-int disk_sync_names(const char *directory);
+[[nodiscard]] int disk_sync_names(const char *directory);
 
 /*
  * A file of `bytes`, all of its blocks written: `head` at its beginning, then zeros. What `path` named before is
  * replaced. A failure or a crash leaves the file whole or not there; its bytes are on the disk, its name not yet.
  */
-int disk_make(const char *path, size_t bytes, const void *head, size_t head_bytes);
+[[nodiscard]] int disk_make(const char *path, size_t bytes, const void *head, size_t head_bytes);
 
 /* Overwrites the beginning of a file; all of the file is on the disk then. */
-int disk_write_head(const char *path, const void *head, size_t head_bytes);
+[[nodiscard]] int disk_write_head(const char *path, const void *head, size_t head_bytes);
 
 /* Reads the beginning of a file and how long it is in all. -EBADMSG: shorter than `head_bytes`. */
 int disk_read_head(const char *path, void *head, size_t head_bytes, uint64_t *file_bytes);
@@ -75,7 +75,7 @@ int disk_map(char **map, const char *path, size_t bytes);
 void disk_warm(char *map, size_t bytes);
 void disk_cool(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
-int disk_sync_map(char *map, size_t bytes);
+[[nodiscard]] int disk_sync_map(char *map, size_t bytes);
 
 /* Whether what is stored in a mapping stays in this process, and is lost if that is unmapped (disk_maps.h). */
 bool disk_is_detached(void);

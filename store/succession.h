@@ -15,7 +15,7 @@
  * Moves what the databases hold in memory into their files, so that the successor opens them quickly. It also starts
  * the threads that store_release() pauses, and fails if it cannot.
  */
-int store_flush(struct store *store, char *why, size_t why_bytes);
+[[nodiscard]] int store_flush(struct store *store, char *why, size_t why_bytes);
 
 /*
  * Pauses the store's threads, closes the databases and unlocks data_dir. Shards go on appending; nobody else may use
@@ -37,6 +37,6 @@ int store_sealed_perform(struct store *store, struct store_sealed *asked);
 bool store_has_predecessors(const struct store *store);
 
 /* Fills `directory`, on the store's file system, with both databases. They hold every receipt appended so far. */
-int store_checkpoint(struct store *store, const char *directory, char *why, size_t why_bytes);
+[[nodiscard]] int store_checkpoint(struct store *store, const char *directory, char *why, size_t why_bytes);
 
 #endif

@@ -73,7 +73,7 @@ void writer_close(struct writer *writer);
 struct shard *store_writer_thread(struct store *store); /* store.c */
 
 /* On a shard; see store_append(). */
-int writer_append(
+[[nodiscard]] int writer_append(
 	struct writer *writer, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);
 bool writer_takes_receipts(const struct writer *writer);
 
@@ -84,7 +84,7 @@ bool writer_writable(const struct writer *writer);
 void writer_restart(struct writer *writer);
 
 /* In the writer's thread: rows of others than receipts, synced. 0, or -EIO: a restart may find them or not. */
-int writer_write(struct writer *writer, struct kv_batch *batch);
+[[nodiscard]] int writer_write(struct writer *writer, struct kv_batch *batch);
 
 /* In the writer's thread: commits all that is there, unless failing. */
 void writer_run(struct writer *writer);
