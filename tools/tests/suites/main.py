@@ -16,6 +16,7 @@ from pathlib import Path
 import builds
 import gate
 import plan
+import readmes
 from job import Job
 from runner import Queue, Results, say
 from table import Table
@@ -38,9 +39,9 @@ def parse_arguments() -> argparse.Namespace:
     choice = parser.add_mutually_exclusive_group(required=True)
     choice.add_argument("--tier", choices=TIERS, help="run this tier and those before it; the gate leaves out what this tree has passed")
     choice.add_argument("--group", choices=GROUPS, help="run this group of tests")
-    choice.add_argument("--name", help="run the tests of this name, or with this in their name")
+    choice.add_argument("--name", help="run the tests of this name, or with this in their name; commas separate several")
     choice.add_argument("--failed", action="store_true", help="run what has failed, and has not passed since")
-    choice.add_argument("--check-tiers", action="store_true", help="only check the table of tiers, and print their kept times")
+    choice.add_argument("--check-tiers", action="store_true", help="only check the table of tiers and the READMEs' commands")
     parser.add_argument("--keep-times", action="store_true", help=f"write the times of this run to {plan.KEPT_TIMES.name}")
     parser.add_argument("--test", default="", help="within a unit program or an end-to-end file, run only tests with this in their name")
     parser.add_argument("--no-build", action="store_true", help="test the programs as they are")
@@ -59,11 +60,9 @@ def choose(table: Table, tiers: Tiers, arguments: argparse.Namespace, failed: se
         return tiers.up_to(arguments.tier, tests)
     if arguments.failed:
         return [job for job in tests if job.name in failed]
-    # The name of a test does not also choose its twin of make test-sanitizers or test-real, which take long to prepare.
-    usual = [job for job in tests if not job.needs.keys() & {builds.SANITIZED_GATEWAYS, builds.REAL}]
-    if not (chosen := (plan.named(usual, arguments.name) or plan.named(tests, arguments.name)) if arguments.name else []):
+    if not (chosen := plan.named(tests, arguments.name)):
         sys.exit(
-            f"No test has '{arguments.name}' in its name. Name a unit program or an end-to-end file, as in:\n"
+            f"A name in '{arguments.name}' selects no test. Name a unit program or an end-to-end file, as in:\n"
             "  make check NAME=provider_bill TEST=cancelled"
         )
     return chosen
@@ -86,10 +85,11 @@ def check_tiers(tests: list[Job], tiers: Tiers) -> int:
     kept = plan.read_times(plan.KEPT_TIMES)
     for tier in TIERS[:-1]:  # times.txt lacks some jobs of the gate
         say("TIER", f"{tier}: {tiers.sum_s(tier, tests, kept):.0f} processor seconds in {plan.KEPT_TIMES.name}")
-    stale = tiers.stale_rows(tests)
-    for name in stale:
-        print(f"{TABLE.name}: the row '{name}' applies to no job")
-    return 1 if stale else 0
+    problems = [f"{TABLE.name}: the row '{name}' applies to no job" for name in tiers.stale_rows(tests)]
+    problems += readmes.problems(ROOT, tests, kept)
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
 
 
 def prepared(tests: list[Job], build: str) -> list[Job]:

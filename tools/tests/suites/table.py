@@ -17,10 +17,11 @@ ALONE = "neighbours/neighbours operations/overload routing/shares"
 # Files of make test-real. An engine takes all cores. The others drive Chromium, and most of them share Keycloak's folder.
 REAL_ENGINES = "engines queue"
 REAL_BROWSERS = "accounts agent_sign_in first_morning keycloak mcp people"
-# These use Python's SDKs or promtool. tools/tests/python refuses to run for any other file.
+# These use Python's SDKs, its terminal emulator or promtool. tools/tests/python refuses to run for any other file.
 NEED_PYTHON = """
     clients/batches_python clients/gemini_python clients/gemini_readme clients/long_answers_python clients/more_routes
-    clients/python clients/sdk_routes clients/sdk_types dashboard/dashboard docs/docs mcp/sdks metering/reconcile_long
+    clients/python clients/sdk_routes clients/sdk_types dashboard/dashboard docs/docs docs/path mcp/sdks metering/reconcile_long
+    operations/command_line operations/first_minute operations/local_gateway operations/pipes
     outputs/monitoring outputs/otlp outputs/span_messages providers/clouds_python providers/identity_sdks
     providers/wildcards sockets/python translation/threads
 """
