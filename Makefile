@@ -10,7 +10,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
-include tools/build/setup/versions.mk tools/build/setup/compilers.mk
+include tools/build/setup/compilers.mk
 
 ifeq ($(origin CC),default)
 CC := $(default_cc)

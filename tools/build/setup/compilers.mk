@@ -5,9 +5,7 @@
 CROSS_COMPILE ?=
 SYSROOT ?=
 
-GCC_VERSION := 16
-CLANG_VERSION := 22
-NODE_VERSION := 26
+include $(dir $(lastword $(MAKEFILE_LIST)))versions.mk
 
 machine := $(or $(CROSS_COMPILE:%-=%),$(shell uname -m)-linux-gnu)
 x86_64 := $(filter x86_64-%,$(machine))

@@ -1,6 +1,11 @@
 # Everything tollgate is built with, and how old each may be. This is the one place that knows a version:
 # the Makefile includes it, the scripts in this folder read it. Lines are NAME := value, without spaces in the value.
 
+# The toolchain, which the user installs. .python-version has Python's. clang is Debian's.
+GCC_VERSION := 16
+NODE_VERSION := 26
+CLANG_VERSION := 22
+
 # Built from the source packages of SOURCE_RELEASE on every system. Debian 12's are too old: liburing 2.3 does not
 # know the ring set-up used here, wolfSSL 5.5.4 is packaged without AES instructions.
 SOURCE_RELEASE := trixie

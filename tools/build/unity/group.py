@@ -39,7 +39,7 @@ class Source:
         self.private = {*self.data, *PRIVATE_FUNCTION.findall(code), *(f"tag {tag}" for tag in tags)}
         self.words = set(re.findall(r"\w+", code))
 
-    def may_follow(self, other: "Source") -> bool:
+    def may_follow(self, other: Source) -> bool:
         """Any use of the other's data's names could be a local variable, which -Wshadow refuses."""
         names_differ = self.private.isdisjoint(other.private) and self.words.isdisjoint(other.data)
         return names_differ and self.public.isdisjoint(other.public) and self.header_settings == other.header_settings

@@ -37,10 +37,9 @@ LINKED = {
     "-lbz2": ("bzip2", "bzip2-1.0.6", "libbz2-dev"),
     "-lllhttp": ("llhttp", "MIT", "libllhttp-dev"),
 }
-# A cross-build for arm64 has these in their place.
+# A cross-build for arm64 has this in its place.
 LINKED_ON_ARM64 = LINKED | {
     "-lhs": ("vectorscan", LINKED["-lhs"][1], "libvectorscan-dev"),
-    "-lstdc++": ("gcc-runtime", LINKED["-lstdc++"][1], "libstdc++6-arm64-cross"),
 }
 XXHASH = ("xxhash", "BSD-2-Clause", "libxxhash-dev")
 LLHTTP_SOURCES = ("llhttp", "MIT", "node-llhttp")  # compiled in, unless its library is linked
