@@ -3,6 +3,7 @@
 #include "core/cgroup.h"
 
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -161,7 +162,7 @@ struct cgroup_limits cgroup_read(const char *root)
 		{"", lower_by_v2}, {"cpu", lower_by_v1_cpu}, {"memory", lower_by_v1_memory}};
 	struct cgroup_limits limits = {UINT64_MAX, UINT64_MAX, false};
 
-	for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++)
+	for (size_t i = 0; i < countof(hierarchies); i++)
 		lower_by_hierarchy(&limits, root, &hierarchies[i]);
 	return limits;
 }

@@ -1,6 +1,7 @@
 #include "core/metrics_print.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 
 /* Upper bounds of the buckets shown, in microseconds; the histograms themselves are finer. */
 static const uint64_t bounds_us[] = {10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 25000, 50000, 100000, 250000,
@@ -70,7 +71,7 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 	uint64_t below = 0, count;
 	unsigned bucket = 0;
 
-	for (unsigned b = 0; b < sizeof(bounds_us) / sizeof(bounds_us[0]); b++) {
+	for (unsigned b = 0; b < countof(bounds_us); b++) {
 		/* An internal bucket counts toward the first bound that is at or above its upper end. */
 		while (bucket + 1 < HISTOGRAM_BUCKETS && histogram_bucket_floor(bucket + 1) <= bounds_us[b] * 1000)
 			below += metrics_sum(

@@ -6,6 +6,7 @@
 #include "core/shard_pause.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,8 +20,7 @@ static void warn(const struct spawner *spawner, const struct shard *shard, int e
 		LOG_TEXT("thread", slice_of_string(shard->name)), LOG_TEXT("error", slice_of_string(strerror(-error)))};
 
 	if (spawner->log)
-		log_say(spawner->log, LOG_ERROR, "a thread cannot be started; its work waits", fields,
-			sizeof(fields) / sizeof(fields[0]));
+		log_say(spawner->log, LOG_ERROR, "a thread cannot be started; its work waits", fields, countof(fields));
 }
 
 /*

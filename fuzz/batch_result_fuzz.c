@@ -9,6 +9,7 @@
 #include "route/serve/batches/job.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { ROWS_MAX = 2 * (1 + BATCH_FILES_MAX), RESERVED_NUSD = 1000 };
 
@@ -39,9 +40,8 @@ static bool has_row(unsigned at, struct slice id)
 	return at < table.count && slice_equal(table.rows[at].id, id);
 }
 
-int records_write_now(struct records_work *work, const struct record *records, unsigned count)
+int records_write_now(struct records_work *, const struct record *records, unsigned count)
 {
-	(void)work;
 	for (const struct record *record = records; record < records + count; record++) {
 		unsigned at = place_of(record->id);
 
@@ -57,22 +57,20 @@ int records_write_now(struct records_work *work, const struct record *records, u
 	return 0;
 }
 
-int records_get(const struct store *store, enum record_table name, struct slice id, char **value, size_t *size)
+int records_get(const struct store *, enum record_table, struct slice id, char **value, size_t *size)
 {
 	unsigned at = place_of(id);
 
-	(void)store, (void)name;
 	*value = has_row(at, id) ? copy_of(table.rows[at].value) : NULL;
 	*size = *value ? table.rows[at].value.size : 0;
 	return *value ? 0 : -ENOENT;
 }
 
-int records_read(const struct store *store, enum record_table name, struct slice from, bool backwards,
-	records_tell *tell, void *context)
+int records_read(
+	const struct store *, enum record_table, struct slice from, bool backwards, records_tell *tell, void *context)
 {
 	unsigned at = place_of(from);
 
-	(void)store, (void)name;
 	at -= backwards && !has_row(at, from);
 	while (at < table.count && tell(context, table.rows[at].id, table.rows[at].value))
 		at = backwards ? at - 1 : at + 1;
@@ -95,7 +93,7 @@ static void read_result(struct request *request, unsigned choice, struct slice l
 	static const enum api apis[] = {
 		API_CHAT_COMPLETIONS, API_RESPONSES, API_EMBEDDINGS, API_COMPLETIONS, API_MODERATIONS, API_MESSAGES};
 	static struct poll poll;
-	enum api api = apis[choice % (sizeof(apis) / sizeof(apis[0]))];
+	enum api api = apis[choice % countof(apis)];
 	struct job job = {.record = {.kind = api == API_MESSAGES ? OBJECT_ANTHROPIC_BATCH : OBJECT_OPENAI_BATCH,
 				  .api = api,
 				  .models[0].reserved_nusd = RESERVED_NUSD}};
@@ -252,7 +250,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	request = fixture_open_request(0);
 	table.arena = &request->arena;
 	table.count = 0;
-	readers[reader % (sizeof(readers) / sizeof(readers[0]))](request, choice, input_rest(&input));
+	readers[reader % countof(readers)](request, choice, input_rest(&input));
 	fixture_close_request(request);
 	return 0;
 }

@@ -5,6 +5,8 @@
  *
  * An input: a byte of choices, a byte that seeds the pieces, then the body. A form's boundary is "b".
  */
+#include <stdcountof.h>
+
 #include "fuzz/fixture.h"
 #include "route/serve/batches/intake.h"
 
@@ -31,52 +33,43 @@ static struct {
 
 /* ---- twins of the server, the call's driver and the provider ---- */
 
-void http_pause_body(struct http_request *request)
+void http_pause_body(struct http_request *)
 {
-	(void)request;
 	run.paused = true;
 }
 
-void http_resume_body(struct http_request *request)
+void http_resume_body(struct http_request *)
 {
-	(void)request;
 	run.paused = false;
 }
 
-void http_restart_body_timeout(struct http_request *request)
+void http_restart_body_timeout(struct http_request *)
 {
-	(void)request;
 }
 
-bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal)
+bool request_check_media_type(const struct request *, bool, struct api_error *)
 {
-	(void)request, (void)form, (void)refusal;
 	return true;
 }
 
-bool body_hold(struct call *call, size_t bytes)
+bool body_hold(struct call *, size_t)
 {
-	(void)call, (void)bytes;
 	return true;
 }
 
-void call_interrupt(struct call *call, enum call_step way_out)
+void call_interrupt(struct call *, enum call_step way_out)
 {
-	(void)call;
 	run.next = way_out;
 }
 
 /* The fixture has no guardrails. */
-bool labels_check_custom_id(struct intake *intake)
+bool labels_check_custom_id(struct intake *)
 {
-	(void)intake;
 	return true;
 }
 
-bool labels_check_file_name(struct intake *intake, struct slice *name)
+bool labels_check_file_name(struct intake *, struct slice *)
 {
-	(void)intake;
-	(void)name;
 	return true;
 }
 
@@ -92,17 +85,14 @@ void object_replied(struct object_call *call)
 	object_wake(call);
 }
 
-void object_ask(struct object_call *call, struct transfer_ask ask)
+void object_ask(struct object_call *call, struct transfer_ask)
 {
-	(void)ask;
 	assert(!call->asked_provider);
 	call->asked_provider = call->transfer.running = true;
 }
 
-const struct deployment_option *credentials_choose(
-	const struct request *request, const struct dialect *dialect, struct slice name, bool from_caller)
+const struct deployment_option *credentials_choose(const struct request *, const struct dialect *, struct slice, bool)
 {
-	(void)request, (void)dialect, (void)name, (void)from_caller;
 	return options;
 }
 
@@ -120,9 +110,8 @@ bool transfer_end_body(struct transfer *transfer)
 	return run.complete = transfer->running;
 }
 
-bool transfer_is_behind(struct transfer *transfer)
+bool transfer_is_behind(struct transfer *)
 {
-	(void)transfer;
 	return run.behind = (run.choices & CHOICE_SLOW_PROVIDER) && !run.behind;
 }
 
@@ -142,7 +131,7 @@ NOT_REACHED(provider_object_add)
 
 static const struct deployment_option *option_of(const struct json_parser *json, json_ref body)
 {
-	for (unsigned i = 0; i < sizeof(models) / sizeof(models[0]); i++)
+	for (unsigned i = 0; i < countof(models); i++)
 		if (slice_equal(chat_member_text(json, body, SLICE("model")), slice_of_string(models[i].id)))
 			return &options[i];
 	return NULL;

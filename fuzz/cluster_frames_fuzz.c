@@ -23,9 +23,8 @@ static void on_closed(struct cluster_connection *connection)
 	note_number(&container_of(connection, struct reader, connection)->record, connection->stream.closing);
 }
 
-static void never_runs(struct turn_hook *hook)
+static void never_runs(struct turn_hook *)
 {
-	(void)hook;
 	abort();
 }
 

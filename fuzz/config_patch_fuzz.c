@@ -28,9 +28,8 @@ static struct {
 	struct config_memory memory; /* of one input */
 } run;
 
-static const char *look_up(void *context, const char *name)
+static const char *look_up(void *, const char *name)
 {
-	(void)context;
 	return strcmp(name, "SET") == 0 ? "b" : NULL;
 }
 
@@ -41,16 +40,13 @@ const struct reload_order *reload_job_order(const struct reload_job *job)
 	return &job->order;
 }
 
-void reload_job_answer(struct reload_job *job, struct slice json)
+void reload_job_answer(struct reload_job *, struct slice)
 {
-	(void)job, (void)json;
 	abort(); /* it says that memory is out, which it never is here */
 }
 
-void reload_job_refuse(
-	struct reload_job *job, unsigned status, struct slice code, const char *message, struct slice param)
+void reload_job_refuse(struct reload_job *job, unsigned status, struct slice, const char *message, struct slice)
 {
-	(void)code, (void)param;
 	assert(status / 100 == 4 && *message);
 	job->ending_count++;
 }
@@ -76,18 +72,15 @@ struct yaml_patch edit_patch(struct edit *edit)
 	return (struct yaml_patch){edit->file.text, &edit->memory, look_up, " cannot be edited"};
 }
 
-void encrypted_write(
-	struct config_node *root, const char *data_dir, struct config_memory *into, struct config_report *errors)
+void encrypted_write(struct config_node *, const char *, struct config_memory *, struct config_report *)
 {
-	(void)root, (void)data_dir, (void)into, (void)errors;
 }
 
 /* It has no wildcard, so no model can be declared. */
-struct snapshot *node_borrow_config(const struct node *node)
+struct snapshot *node_borrow_config(const struct node *)
 {
 	static struct snapshot snapshot;
 
-	(void)node;
 	return &snapshot;
 }
 
@@ -96,16 +89,14 @@ void snapshot_give(struct snapshot **snapshot)
 	*snapshot = NULL;
 }
 
-const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
+const struct model_settings *model_index_find(const struct model_index *, struct slice)
 {
-	(void)index, (void)name;
 	return NULL;
 }
 
-bool edit_declare_model(struct edit *edit, struct yaml_patch *patch, const struct snapshot *snapshot,
-	const struct model_settings *model, struct text *undo)
+bool edit_declare_model(
+	struct edit *, struct yaml_patch *, const struct snapshot *, const struct model_settings *, struct text *)
 {
-	(void)edit, (void)patch, (void)snapshot, (void)model, (void)undo;
 	abort();
 }
 

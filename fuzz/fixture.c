@@ -28,9 +28,8 @@ void shard_snapshot_give(struct shard_snapshot *snapshot)
 	snapshot->users--;
 }
 
-uint64_t resolve_again_ns(const struct resolve_query *query)
+uint64_t resolve_again_ns(const struct resolve_query *)
 {
-	(void)query;
 	return NS_PER_DAY;
 }
 
@@ -44,9 +43,8 @@ void request_release(struct request *request)
 
 /* ---- the shard ---- */
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fprintf(stderr, "settings %u:%u: %s\n", line, column, message);
 	abort();
 }
@@ -94,9 +92,8 @@ void fixture_advance(uint64_t ns)
 
 /* ---- requests ---- */
 
-static struct held_owner find_nobody(const struct holding *holding)
+static struct held_owner find_nobody(const struct holding *)
 {
-	(void)holding;
 	return (struct held_owner){0};
 }
 

@@ -5,6 +5,8 @@
  *
  * An input: a byte that chooses the method, a byte of choices, then the document.
  */
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "fuzz/document.h"
 #include "proto/llm/chat/embeddings.h"
@@ -105,7 +107,7 @@ static void fuzz_chat(struct room *room, unsigned choices)
 	assert(slice_equal(request.model, SLICE("m")));
 	gemini_write_passing(room->again, &passing, &out);
 	expect_object(&out);
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		fuzz_translation(room, others[i], &target);
 }
 
@@ -114,7 +116,7 @@ static void fuzz_inputs(struct room *room)
 	static const struct embeddings_dialect *const dialects[] = {
 		&embeddings_gemini, &embeddings_vertex_content, &embeddings_vertex_predict, &embeddings_cohere};
 
-	for (size_t i = 0; i < sizeof(dialects) / sizeof(dialects[0]); i++) {
+	for (size_t i = 0; i < countof(dialects); i++) {
 		struct chat *dropped = open_chat(room);
 		struct api_problem problem = {0};
 		struct text out = open_out(room);

@@ -29,11 +29,10 @@ static uint64_t read_clock(void *context)
 	return *((struct side *)context)->now_ns;
 }
 
-static void on_send(void *context, const struct gossip_address *to, struct slice datagram)
+static void on_send(void *context, const struct gossip_address *, struct slice datagram)
 {
 	struct side *other = ((struct side *)context)->other;
 
-	(void)to;
 	pack_string(&other->inbox, datagram);
 }
 
@@ -47,9 +46,8 @@ static void on_save(void *context, struct slice key, struct slice value)
 	assert(context && key.size && !value.data == !value.size);
 }
 
-static void on_sync(void *context)
+static void on_sync(void *)
 {
-	(void)context;
 }
 
 static struct gossip *open_node(struct side *side, uint64_t id)

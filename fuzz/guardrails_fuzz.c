@@ -73,9 +73,8 @@ static void compare_views(struct guard *guard, struct slice hidden)
 	json_parser_close(parsed);
 }
 
-static void fuzz_request(struct guard *guard, struct slice text, struct cuts cuts)
+static void fuzz_request(struct guard *guard, struct slice text, struct cuts)
 {
-	(void)cuts;
 	if (!guard_parse(guard, guard->tools->json, text) || json_type(guard->tools->json, 0) != JSON_OBJECT)
 		return;
 	guard_check_offered_tools(guard, guard->tools->json);

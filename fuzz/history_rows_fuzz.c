@@ -11,6 +11,7 @@
 #include "store/spend.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { LIMIT = 3 };
 
@@ -24,14 +25,14 @@ static struct store_query query_of(uint8_t kind, uint8_t choice, struct spend_ex
 
 	export->daily = choice & 8;
 	export->tag = choice & 16 ? SLICE("job") : SLICE_NONE;
-	return (struct store_query){.kind = kinds[kind % (sizeof(kinds) / sizeof(kinds[0]))],
+	return (struct store_query){.kind = kinds[kind % countof(kinds)],
 		.filter = {.since_ns = NS_PER_DAY, .until_ns = 9 * NS_PER_DAY},
 		.limit = LIMIT,
 		.step_ns = NS_PER_DAY,
 		.by = firsts[choice % 4],
 		.then = choice & 4 ? DIMENSION_KEY : DIMENSION_NONE,
 		.with_buckets = choice & 8,
-		.dimension = totals[choice % 8 % (sizeof(totals) / sizeof(totals[0]))],
+		.dimension = totals[choice % 8 % countof(totals)],
 		.spend_export = export};
 }
 

@@ -2,6 +2,8 @@
  * Fuzzes the layer of Google's Interactions API. A request that is not refused must become JSON within its bound, for
  * the Responses API and then for providers. The same bytes are also reshaped as a response, and as events.
  */
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "fuzz/document.h"
 #include "proto/json/arena.h"
@@ -56,7 +58,7 @@ static void fuzz_request(struct json_parser *json, struct arena *arena)
 	}
 	if (check_refusal(responses_read_common(json, &request, &problem), &problem))
 		return;
-	for (size_t i = 0; i < sizeof(providers) / sizeof(providers[0]); i++)
+	for (size_t i = 0; i < countof(providers); i++)
 		fuzz_translation(json, arena, providers[i]);
 }
 

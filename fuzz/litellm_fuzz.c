@@ -28,9 +28,8 @@ static void count_errors(void *count, struct adapt_place place, enum adapt_verdi
 }
 
 /* A part of the input may end up deeper than it was. */
-static void allow_only_depth(void *context, unsigned line, unsigned column, const char *message)
+static void allow_only_depth(void *, unsigned, unsigned, const char *message)
 {
-	(void)context, (void)line, (void)column;
 	assert(strstr(message, "nested too deeply"));
 }
 

@@ -12,6 +12,7 @@
 #include "tools/tollgate/import/import.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { INPUT_BYTES_MAX = 4096, REQUESTS_MAX = 200 /* a list may claim a billion pages */ };
 
@@ -61,13 +62,12 @@ static struct slice find_response(struct slice lines, const char *path)
 
 /* ---- twins of the network, the threads and the files ---- */
 
-int http_ask(const char *base, const struct http_trust *trust, const struct http_question *question,
+int http_ask(const char *base, const struct http_trust *, const struct http_question *question,
 	struct http_answer *answer, char why[static HTTP_GET_WHY_BYTES])
 {
 	struct slice lines = strcmp(base, LITELLM_URL) == 0 ? run.responses : SLICE(GATEWAY_RESPONSES);
 	struct slice body = find_response(lines, question->path);
 
-	(void)trust;
 	*why = '\0';
 	if (++run.request_count > REQUESTS_MAX)
 		return -ETIMEDOUT;
@@ -82,18 +82,16 @@ void http_answer_fini(struct http_answer *answer)
 	answer->body = NULL;
 }
 
-bool import_ask(struct import *im, struct client *client, const char *method, const char *path, const char *json)
+bool import_ask(struct import *, struct client *client, const char *method, const char *path, const char *json)
 {
-	(void)im;
 	return client_ask(client, method, path, json);
 }
 
-bool import_each(struct import *im, enum import_kind kind, const char *action, import_step *step)
+bool import_each(struct import *im, enum import_kind kind, const char *, import_step *step)
 {
 	struct import_object *object = im->objects[kind].first;
 	struct client client;
 
-	(void)action;
 	if (!client_open(&client, &run.arguments))
 		return false;
 	while (object && step(im, &client, object))
@@ -102,27 +100,23 @@ bool import_each(struct import *im, enum import_kind kind, const char *action, i
 	return !object;
 }
 
-int private_file_output(const struct arguments *arguments, const char *path, struct slice content)
+int private_file_output(const struct arguments *, const char *, struct slice)
 {
-	(void)arguments, (void)path, (void)content;
 	return CLI_DONE;
 }
 
-const struct http_proxy *environment_proxy(const char *url, struct config_memory *memory)
+const struct http_proxy *environment_proxy(const char *, struct config_memory *)
 {
-	(void)url, (void)memory;
 	return NULL;
 }
 
-bool local_gateway_find(struct local_gateway *gateway, unsigned timeout_s)
+bool local_gateway_find(struct local_gateway *, unsigned)
 {
-	(void)gateway, (void)timeout_s;
 	return false;
 }
 
-void outline_print(const struct json_parser *p, json_ref container, FILE *to)
+void outline_print(const struct json_parser *, json_ref, FILE *)
 {
-	(void)p, (void)container, (void)to;
 	abort();
 }
 
@@ -135,7 +129,7 @@ static void choose_options(unsigned bits)
 	enum { OPTIONAL_COUNT = 4 };
 
 	run.arguments = (struct arguments){.command = &command_import, .operand = LITELLM_URL};
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+	for (size_t i = 0; i < countof(options); i++)
 		if (i >= OPTIONAL_COUNT || bits >> i & 1)
 			run.arguments.given[run.arguments.count++] = (struct argument){&options[i], "given"};
 }

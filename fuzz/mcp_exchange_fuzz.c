@@ -38,21 +38,18 @@ static struct {
 
 /* ---- twins of the HTTP client ---- */
 
-struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port,
-	struct slice trust, const struct http_proxy *proxy)
+struct http_origin *http_client_origin_via(
+	struct http_client *, struct slice, uint16_t, struct slice, const struct http_proxy *)
 {
-	(void)client, (void)host, (void)port, (void)trust, (void)proxy;
 	return (struct http_origin *)&run; /* any pointer */
 }
 
-void http_origin_give(struct http_origin *origin)
+void http_origin_give(struct http_origin *)
 {
-	(void)origin;
 }
 
-void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr_storage *addresses, unsigned count)
+void http_origin_set_addresses(struct http_origin *, const struct sockaddr_storage *, unsigned)
 {
-	(void)origin, (void)addresses, (void)count;
 }
 
 NOT_REACHED(http_origin_set_tls)
@@ -80,13 +77,12 @@ static void check_message(struct slice body, struct pending *pending)
 	}
 }
 
-void http_call_start(struct http_client *client, struct http_call *call)
+void http_call_start(struct http_client *, struct http_call *call)
 {
 	struct slice head_bytes = call->request_head, body = fixture_join(run.request, call->body, call->body_count);
 	struct pending *pending = &run.requests[run.request_count++];
 	struct http_head head;
 
-	(void)client;
 	assert(run.request_count <= REQUESTS_MAX);
 	*pending = (struct pending){.call = call, .id = run.tool_id};
 	note(run.record, head_bytes);
@@ -107,9 +103,8 @@ void http_call_cancel(struct http_call *call)
 }
 
 /* Nobody subscribes here. */
-void mcp_subscribers_free(struct mcp_registry *registry)
+void mcp_subscribers_free(struct mcp_registry *)
 {
-	(void)registry;
 }
 
 /* Nothing is offloaded here, so the request has one arena. */
@@ -183,17 +178,15 @@ static void on_message(void *owner, const struct mcp_message *message)
 	run.tool_may_have_run = true; /* whatever the response says */
 }
 
-static void on_response(void *owner, const struct mcp_message *message)
+static void on_response(void *, const struct mcp_message *message)
 {
-	(void)owner;
 	assert(message->kind == MCP_ERROR || (message->kind == MCP_RESULT && mcp_responds_to(message, run.tool_id)));
 	note(run.record, json_document(run.request->worker->json));
 	run.ending_count++;
 }
 
-static void on_failed(void *owner, enum mcp_failure failure, const char *why)
+static void on_failed(void *, enum mcp_failure failure, const char *why)
 {
-	(void)owner;
 	assert(failure != MCP_FAILURE_MEMORY);
 	note(run.record, slice_of_string(why));
 	run.ending_count++;

@@ -7,6 +7,7 @@
 #include "route/serve/mcp/seal.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 #define MASTER_KEY "a-master-key-for-fuzzing"
 
@@ -33,7 +34,7 @@ static void seal_state(const struct mcp_seal *own, struct arena *arena, struct s
 {
 	struct slice sealed = mcp_seal(own, arena, state), plain;
 	char *changed = arena_alloc(arena, sealed.size);
-	struct mcp_seal other = others[choice % (sizeof(others) / sizeof(*others))];
+	struct mcp_seal other = others[choice % countof(others)];
 	size_t at;
 
 	other.keys = own->keys;

@@ -11,44 +11,38 @@ static struct limit_time host_time(void *now_ns)
 	return (struct limit_time){*(uint64_t *)now_ns, *(uint64_t *)now_ns};
 }
 
-static const struct cluster_settings *host_settings(void *context)
+static const struct cluster_settings *host_settings(void *)
 {
 	static const struct cluster_settings settings = {.max_nodes = 16, .lease_wait_ms = 300};
 
-	(void)context;
 	return &settings;
 }
 
-static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
+static uint64_t host_home_of(void *, uint64_t workspace, uint32_t *generation)
 {
-	(void)context;
 	*generation = workspace >> 1 & 1;
 	return 1 + (workspace & 1);
 }
 
-static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
+static void host_send(void *, uint64_t to, enum quota_message type, struct slice body)
 {
-	(void)context;
 	assert(to != 1 && type >= QUOTA_ASK && body.size <= QUOTA_MESSAGE_BYTES);
 }
 
-static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
+static void host_restore(void *, uint64_t id, struct slice name, struct limit_meter *meter)
 {
-	(void)context;
 	meter->rpd.used += name.size ? (uint8_t)name.data[name.size - 1] : (uint8_t)id;
 }
 
-static void host_decided(void *context, struct quota_order *order)
+static void host_decided(void *, struct quota_order *order)
 {
-	(void)context;
 	assert(order->answer.kind < LIMIT_KINDS && order->answer.place < LIMIT_PLACES);
 	if (order->loan)
 		quota_node_report(order->loan, &(struct quota_use){.unused.tokens = 1}, true);
 }
 
-static uint64_t host_takeover_age_ns(void *now_ns, uint64_t workspace)
+static uint64_t host_takeover_age_ns(void *now_ns, uint64_t)
 {
-	(void)workspace;
 	return *(uint64_t *)now_ns;
 }
 

@@ -130,38 +130,34 @@ void client_socket_send(struct client_socket *client, const struct iovec *pieces
 	run.passed_count++;
 }
 
-void client_socket_send_error(struct client_socket *client, const struct api_error *error, struct slice event_members)
+void client_socket_send_error(struct client_socket *, const struct api_error *error, struct slice)
 {
-	(void)client, (void)event_members;
 	assert(error->status == 400);
 	run.refused_count++;
 }
 
-void client_socket_send_error_body(struct client_socket *client, unsigned status, struct slice body,
-	struct slice members, struct slice event_members)
+void client_socket_send_error_body(
+	struct client_socket *client, unsigned status, struct slice, struct slice members, struct slice)
 {
 	const struct iovec pieces[] = {iovec_of(SLICE("{\"code\":0")), iovec_of(members), iovec_of(SLICE("}"))};
 	struct request *request = client->call.request;
 
-	(void)body, (void)event_members;
 	assert(status / 100 == 4 && fixture_parse(request, 1, fixture_join(request, pieces, 3)));
 	run.refused_count++;
 }
 
 /* ---- twins of the session's own call ---- */
 
-void session_end(struct realtime_session *session, unsigned code, struct slice reason, bool cancels)
+void session_end(struct realtime_session *session, unsigned code, struct slice, bool cancels)
 {
-	(void)reason;
 	session->end.code = code;
 	session->end.cancels |= cancels;
 	for (struct list *link = session->parts.next; cancels && link != &session->parts; link = link->next)
 		part_cancel(container_of(link, struct part, link));
 }
 
-void session_refuse(struct realtime_session *session, unsigned status, struct slice error_body)
+void session_refuse(struct realtime_session *session, unsigned, struct slice)
 {
-	(void)status, (void)error_body;
 	session_end(session, WEBSOCKET_POLICY, SLICE_NONE, true);
 }
 
@@ -170,9 +166,8 @@ void session_fail(struct realtime_session *session, struct api_error error)
 	session_refuse(session, error.status, SLICE_NONE);
 }
 
-void session_advance(struct realtime_session *session)
+void session_advance(struct realtime_session *)
 {
-	(void)session;
 }
 
 void session_spare(struct realtime_session *session, bool spared)
@@ -187,10 +182,8 @@ void provider_socket_drop(struct realtime_session *session)
 
 /* ---- twins of a part's call: its steps run when the event has been taken ---- */
 
-bool http_inner_start(
-	struct http_inner *inner, struct http_request *outer, const struct http_head *head, struct slice body)
+bool http_inner_start(struct http_inner *inner, struct http_request *, const struct http_head *, struct slice body)
 {
-	(void)outer, (void)head;
 	inner->body = body;
 	return true;
 }
@@ -202,15 +195,13 @@ bool call_user_has_budget(const struct call *call)
 	return false;
 }
 
-void call_begin_interim(const struct call *call, struct receipt *receipt)
+void call_begin_interim(const struct call *, struct receipt *receipt)
 {
-	(void)call;
 	*receipt = (struct receipt){0};
 }
 
-void call_keep_interim(struct call *call, struct receipt *receipt, const struct charge *charge)
+void call_keep_interim(struct call *, struct receipt *, const struct charge *)
 {
-	(void)call, (void)receipt, (void)charge;
 }
 
 bool call_wake(struct call *call, enum call_step step)
@@ -219,9 +210,8 @@ bool call_wake(struct call *call, enum call_step step)
 	return true;
 }
 
-bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then)
+bool call_start_offload(struct call *, call_step_function *, call_step_function *)
 {
-	(void)call, (void)work, (void)then;
 	return false;
 }
 

@@ -2,6 +2,8 @@
  * Fuzzes the repairs of whole answers that pass. Repairing surrogates leaves JSON as it is; repairing calls gives JSON
  * that needs no more repair. An input is the document. chat_fuzz.c has the calls of streams.
  */
+#include <stdcountof.h>
+
 #include "fuzz/document.h"
 #include "proto/llm/repair/passthrough.h"
 #include "proto/llm/repair/surrogates.h"
@@ -16,7 +18,7 @@ static void fuzz_calls(struct json_parser *parser)
 
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, ARENA_BYTES);
-	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++) {
+	for (size_t i = 0; i < countof(apis); i++) {
 		int result = repair_passthrough_calls(parser, apis[i], &arena, (struct call_ids){.seed = 1});
 
 		if (result == -ENOMEM)

@@ -98,21 +98,18 @@ static void check_body(const struct turn *turn, const struct json_parser *given,
 		check_continued_input(given, sent);
 }
 
-bool http_inner_start(
-	struct http_inner *inner, struct http_request *outer, const struct http_head *head, struct slice body)
+bool http_inner_start(struct http_inner *inner, struct http_request *outer, const struct http_head *, struct slice body)
 {
 	const struct turn *turn = container_of(inner, struct turn, inner);
 
-	(void)head;
 	check_body(turn, run.message, fixture_parse(turn_socket_request(turn), 1, body));
 	inner->request = outer;
 	run.inner = inner;
 	return true;
 }
 
-void http_inner_pause(struct http_inner *inner, bool paused)
+void http_inner_pause(struct http_inner *, bool)
 {
-	(void)inner, (void)paused;
 }
 
 NOT_REACHED(http_inner_cancel)

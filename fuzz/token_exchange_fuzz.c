@@ -26,9 +26,8 @@ static const char *variable(const struct token_exchange_host *host, const char *
 }
 
 static int read_file(
-	const struct token_exchange_host *host, const char *path, struct config_memory *memory, struct slice *content)
+	const struct token_exchange_host *host, const char *, struct config_memory *memory, struct slice *content)
 {
-	(void)path;
 	*content = ((const struct input_host *)host)->file;
 	content->data = config_copy(memory, *content);
 	return content->data ? 0 : -1;

@@ -6,10 +6,8 @@
 #include "route/routing/replay_inputs/replay_inputs.h"
 #include "route/admin/what_if/what_if.h"
 
-static void count_complaint(void *context, unsigned line, unsigned column, const char *message)
+static void count_complaint(void *context, unsigned, unsigned, const char *message)
 {
-	(void)line;
-	(void)column;
 	assert(*message);
 	++*(unsigned *)context;
 }

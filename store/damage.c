@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include "core/why.h"
@@ -94,7 +95,7 @@ static int read_vital_rows(struct damage *damage, struct kv *kv, char *why, size
 {
 	static const enum kv_family families[] = {KV_META, KV_COUNTERS, KV_RECORDS};
 
-	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+	for (size_t i = 0; i < countof(families); i++) {
 		if (kv_each(kv, families[i], SLICE(""), NULL, NULL) == 0)
 			continue;
 		snprintf(why, why_bytes, "%s", kv_damage(kv) ? kv_damage(kv) : UNREADABLE);

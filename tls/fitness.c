@@ -1,5 +1,7 @@
 #include "tls/fitness.h"
 
+#include <stdcountof.h>
+
 #include "tls/der.h"
 
 #include <wolfssl/options.h>
@@ -106,7 +108,7 @@ int tls_fitness_of_signature(const DecodedCert *cert)
 	if (cert->signatureOID == CTC_RSASSAPSS &&
 		names_strong_hash(slice_of(cert->source + cert->sigParamsIndex, cert->sigParamsLength)))
 		return 0;
-	for (size_t i = 0; i < sizeof(strong) / sizeof(strong[0]); i++)
+	for (size_t i = 0; i < countof(strong); i++)
 		if (cert->signatureOID == strong[i])
 			return 0;
 	return ASN_SIG_HASH_E;

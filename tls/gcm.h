@@ -18,9 +18,8 @@ enum tls_gcm_width { TLS_GCM_ONE_BLOCK, TLS_GCM_TWO_BLOCKS, TLS_GCM_FOUR_BLOCKS,
 #if defined(CONFIG_IPSEC_MB) && defined(__x86_64__)
 bool tls_gcm_set_up(enum tls_gcm_width width_max);
 #else
-static inline bool tls_gcm_set_up(enum tls_gcm_width width_max)
+static inline bool tls_gcm_set_up(enum tls_gcm_width)
 {
-	(void)width_max;
 	return false;
 }
 #endif

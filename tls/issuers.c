@@ -6,6 +6,7 @@
 #include "tls/secret.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -33,7 +34,7 @@ const char *tls_issuers_of_system(void)
 {
 	const char *path = store_from_environment();
 
-	for (size_t i = 0; !path && i < sizeof(system_stores) / sizeof(system_stores[0]); i++)
+	for (size_t i = 0; !path && i < countof(system_stores); i++)
 		if (access(system_stores[i], R_OK) == 0)
 			path = system_stores[i];
 	return path;

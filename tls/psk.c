@@ -10,12 +10,11 @@
 /* An external PSK is bound to one hash. */
 static const char suite[] = "TLS13-AES128-GCM-SHA256";
 
-static unsigned offer_key(WOLFSSL *ssl, const char *hint, char *identity, unsigned identity_bytes, unsigned char *key,
+static unsigned offer_key(WOLFSSL *ssl, const char *, char *identity, unsigned identity_bytes, unsigned char *key,
 	unsigned key_bytes, const char **chosen_suite)
 {
 	const struct tls_psk_keys *keys = wolfSSL_get_psk_callback_ctx(ssl);
 
-	(void)hint;
 	if (!keys->count || identity_bytes < TLS_PSK_IDENTITY_BYTES || key_bytes < TLS_PSK_BYTES)
 		return 0;
 	memcpy(identity, keys->keys[0].identity, TLS_PSK_IDENTITY_BYTES);

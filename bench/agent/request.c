@@ -4,6 +4,7 @@
  */
 #include <assert.h>
 #include <err.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #include "bench/agent/traffic.h"
@@ -141,7 +142,7 @@ static void write_schema(struct text *out, struct rand *rand)
 		words_fill(out, rand, ",\"%n");
 		text_u64(out, left); /* a name that came twice would cost the gateway a second parse */
 		text_literal(out, "\":{\"type\":");
-		words_fill(out, rand, types[rand_below(rand, sizeof(types) / sizeof(types[0]))]);
+		words_fill(out, rand, types[rand_below(rand, countof(types))]);
 		words_fill(out, rand, ",\"description\":\"%s %s\"}");
 	}
 	text_literal(out, "},\"required\":[\"path\"],\"additionalProperties\":false}");

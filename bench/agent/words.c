@@ -1,9 +1,8 @@
 /* See words.h. */
 #include "bench/agent/words.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 enum { SHORT_WORDS = 20, PATTERNS_MAX = 10 };
 
@@ -27,7 +26,7 @@ static const char *const lines[][PATTERNS_MAX] = {
 
 static void add_word(struct text *out, struct rand *rand, size_t first)
 {
-	text_string(out, words[first + rand_below(rand, COUNT(words) - first)]);
+	text_string(out, words[first + rand_below(rand, countof(words) - first)]);
 }
 
 static void add_name(struct text *out, struct rand *rand)
@@ -67,7 +66,7 @@ static void add_drawn(struct text *out, struct rand *rand, char kind)
 		text_hex(out, &number, 4);
 		break;
 	default:
-		text_string(out, authors[number % COUNT(authors)]);
+		text_string(out, authors[number % countof(authors)]);
 	}
 }
 

@@ -4,6 +4,7 @@
  * the difference in instructions by the difference in units.
  */
 #include <err.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <valgrind/callgrind.h>
@@ -133,9 +134,8 @@ static unsigned run_turns(struct bench_peers *peers, const struct client_request
 }
 
 /* A shard ticks once a second. The two sizes differ by a minute, so slower timers add their share. */
-static unsigned run_ticks(struct bench_peers *peers, const struct client_request *request, unsigned size)
+static unsigned run_ticks(struct bench_peers *peers, const struct client_request *, unsigned size)
 {
-	(void)request;
 	sim_run_until(peers->sim, sim_now_ns(peers->sim) + size * NS_PER_S);
 	return size;
 }
@@ -186,9 +186,8 @@ static const struct scenario scenarios[] = {
 #endif
 };
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	warnx("configuration:%u:%u: %s", line, column, message);
 }
 
@@ -308,7 +307,7 @@ static void count(struct bench_peers *peers, const struct scenario *scenario, un
 /* With a scenario's name as its argument, the program runs only that one. */
 int main(int argc, char **argv)
 {
-	for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
+	for (size_t i = 0; i < countof(scenarios); i++) {
 		const struct scenario *scenario = &scenarios[i];
 		struct world *world;
 

@@ -165,12 +165,11 @@ static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t 
 	sim_after(peer->peers->sim, &peer->next_event, EVENT_GAP_NS);
 }
 
-static struct sim_peer *on_accept(struct sim_listener *listener, const struct sockaddr_storage *from)
+static struct sim_peer *on_accept(struct sim_listener *listener, const struct sockaddr_storage *)
 {
 	struct bench_peers *peers = listener->user;
 	struct peer *peer;
 
-	(void)from;
 	if (peers->upstream_count > CLIENT_COUNT)
 		errx(1, "the gateway does not reuse its connections to the provider");
 	peer = &peers->upstreams[peers->upstream_count++];

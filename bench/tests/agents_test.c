@@ -49,11 +49,10 @@ static void check_requests(const struct slice *bodies)
 	assert_in_range(next_turns, REQUESTS * 0.9, REQUESTS);
 }
 
-static void each_request_is_json_and_the_next_turn(void **state)
+static void each_request_is_json_and_the_next_turn(void **)
 {
 	struct json_parser *parser = json_parser_open(1 << 20);
 
-	(void)state;
 	for (int messages = 0; messages < 2; messages++) {
 		struct agents agents = {
 			{messages, "model", BYTES, .first_results = 23, TURNS}, .conversations = CONVERSATIONS};
@@ -89,9 +88,8 @@ static bool is_whole(unsigned odd, unsigned times)
 	return agent_answer_whole(&answer, &(struct agent_shape){.messages = false});
 }
 
-static void a_lost_or_repeated_event_is_noticed(void **state)
+static void a_lost_or_repeated_event_is_noticed(void **)
 {
-	(void)state;
 	assert_true(is_whole(0, 1));
 	assert_false(is_whole(1, 0));
 	assert_false(is_whole(AGENT_TEXT_DELTAS, 2));

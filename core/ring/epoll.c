@@ -21,13 +21,12 @@
 
 enum { WATCHED_POOLED = 16384 }; /* further sockets are allocations */
 
-static int open_set(struct ring *ring, const struct ring_options *options)
+static int open_set(struct ring *ring, const struct ring_options *)
 {
 	struct epoll_ring *epoll = epoll_ring_of(ring);
 	/* Each write to the eventfd is an edge, so it is never read. */
 	struct epoll_event event = {.events = EPOLLIN | (uint32_t)EPOLLET, .data.fd = ring->event};
 
-	(void)options;
 	list_init(&epoll->started);
 	list_init(&epoll->ready);
 	list_init(&epoll->retrying);
@@ -38,9 +37,8 @@ static int open_set(struct ring *ring, const struct ring_options *options)
 	return pool_open(&epoll->watched_pool, sizeof(struct watched), WATCHED_POOLED);
 }
 
-static int enable(struct ring *ring)
+static int enable(struct ring *)
 {
-	(void)ring;
 	return 0;
 }
 
@@ -112,9 +110,8 @@ static void cancel(struct ring *ring, struct op *op)
 	epoll_finish(epoll, op, -ECANCELED);
 }
 
-static void shut(struct ring *ring, int socket, int how)
+static void shut(struct ring *, int socket, int how)
 {
-	(void)ring;
 	shutdown(socket, how); /* the peer may have been faster */
 }
 

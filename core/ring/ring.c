@@ -196,19 +196,17 @@ void ring_set_option(struct ring *ring, int socket, int level, int name, const v
 		setsockopt(socket, level, name, value, value_bytes);
 }
 
-bool ring_has_unacknowledged(struct ring *ring, int socket)
+bool ring_has_unacknowledged(struct ring *, int socket)
 {
 	int bytes = 0;
 
-	(void)ring;
 	return ioctl(socket, SIOCOUTQ, &bytes) == 0 && bytes > 0;
 }
 
-bool ring_has_unsent(struct ring *ring, int socket)
+bool ring_has_unsent(struct ring *, int socket)
 {
 	int bytes = 0;
 
-	(void)ring;
 	return ioctl(socket, SIOCOUTQNSD, &bytes) == 0 && bytes > 0;
 }
 

@@ -13,27 +13,24 @@ enum { ARENA_BYTES = 65536 };
 static struct arena_pool pool;
 static struct arena arena;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	arena_pool_init(&pool, 4);
 	arena_init(&arena, &pool, ARENA_BYTES);
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	arena_fini(&arena);
 	arena_pool_fini(&pool);
 	return 0;
 }
 
-static void test_text_or_falls_back_when_full(void **state)
+static void test_text_or_falls_back_when_full(void **)
 {
 	struct text text = arena_text(&arena, 3), none = arena_text(&arena, ARENA_BYTES + 1);
 
-	(void)state;
 	text_literal(&text, "abc");
 	assert_true(slice_equal(text_or(&text, SLICE("lost")), SLICE("abc")));
 	text_char(&text, 'd');
@@ -43,12 +40,11 @@ static void test_text_or_falls_back_when_full(void **state)
 	assert_int_equal(none.size, 0);
 }
 
-static void test_reserve_moves_only_when_it_must(void **state)
+static void test_reserve_moves_only_when_it_must(void **)
 {
 	struct text text = arena_text(&arena, 4);
 	const char *first = text.data;
 
-	(void)state;
 	text_literal(&text, "abc");
 	assert_true(arena_text_reserve(&arena, &text, 1));
 	assert_false(arena_text_reserve(&arena, &text, ARENA_BYTES));
@@ -60,13 +56,12 @@ static void test_reserve_moves_only_when_it_must(void **state)
 	assert_true(slice_equal(text_or(&text, SLICE_NONE), SLICE("abc")));
 }
 
-static void test_join_pads_used_memory_with_zeros(void **state)
+static void test_join_pads_used_memory_with_zeros(void **)
 {
 	static const char zeros[BUFFER_PADDING_BYTES];
 	const struct iovec pieces[] = {iovec_of(SLICE("ab")), iovec_of(SLICE_NONE), iovec_of(SLICE("c"))};
 	struct slice joined;
 
-	(void)state;
 	memset(arena_alloc(&arena, 1024), 0xff, 1024);
 	arena_fini(&arena);
 	arena_init(&arena, &pool, ARENA_BYTES);
@@ -75,28 +70,25 @@ static void test_join_pads_used_memory_with_zeros(void **state)
 	assert_memory_equal(joined.data + joined.size, zeros, sizeof(zeros));
 }
 
-static void test_quote_has_room_for_the_longest_escapes(void **state)
+static void test_quote_has_room_for_the_longest_escapes(void **)
 {
-	(void)state;
 	assert_true(slice_equal(arena_quote(&arena, SLICE("\x01\x01")), SLICE("\"\\u0001\\u0001\"")));
 	assert_true(slice_equal(arena_quote(&arena, SLICE("")), SLICE("\"\"")));
 }
 
-static void test_null_data_means_no_memory(void **state)
+static void test_null_data_means_no_memory(void **)
 {
 	static const char large[ARENA_BYTES];
 
-	(void)state;
 	assert_non_null(arena_copy_padded(&arena, SLICE_NONE).data);
 	assert_null(arena_copy_padded(&arena, slice_of(large, sizeof(large))).data);
 	assert_null(arena_quote(&arena, slice_of(large, sizeof(large))).data);
 }
 
-static void test_format_is_whole_or_falls_back(void **state)
+static void test_format_is_whole_or_falls_back(void **)
 {
 	const struct slice plain = SLICE("plain");
 
-	(void)state;
 	assert_true(slice_equal(arena_format(&arena, plain, "%s at %d.", "byte", -7), SLICE("byte at -7.")));
 	assert_int_equal(arena_format(&arena, plain, "%9000d", 1).size, 9000);
 	assert_ptr_equal(arena_format(&arena, plain, "%*d", 2 * ARENA_BYTES, 1).data, plain.data);

@@ -8,12 +8,11 @@
 
 #include <cmocka.h>
 
-static void test_items_stay_and_growth_is_rare(void **state)
+static void test_items_stay_and_growth_is_rare(void **)
 {
 	enum { COUNT = 10000, GROWTHS_MAX = 14 }; /* 2^14 is above COUNT. */
 	size_t *items = NULL, capacity = 0, growths = 0;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT; i++) {
 		size_t before = capacity;
 
@@ -29,12 +28,11 @@ static void test_items_stay_and_growth_is_rare(void **state)
 	free(items);
 }
 
-static void test_a_size_that_overflows_changes_nothing(void **state)
+static void test_a_size_that_overflows_changes_nothing(void **)
 {
 	uint64_t *items = NULL;
 	size_t capacity = 0, before;
 
-	(void)state;
 	assert_true(ARRAY_RESERVE(items, capacity, 1));
 	items[0] = 7;
 	before = capacity;

@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
@@ -41,12 +42,11 @@ static void assert_encodes(void (*encode)(struct text *, struct slice), const ch
 	assert_string_equal(memory, expected);
 }
 
-static void test_the_vectors(void **state)
+static void test_the_vectors(void **)
 {
 	char memory[16];
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(vectors) / sizeof(vectors[0]); i++) {
+	for (size_t i = 0; i < countof(vectors); i++) {
 		const char *bytes = vectors[i].bytes;
 
 		assert_encodes(base64_encode, bytes, vectors[i].standard);
@@ -58,22 +58,20 @@ static void test_the_vectors(void **state)
 	}
 }
 
-static void test_no_bytes_need_no_room(void **state)
+static void test_no_bytes_need_no_room(void **)
 {
 	struct text code = text_over(NULL, 0);
 
-	(void)state;
 	base64_encode(&code, SLICE_NONE);
 	base64_encode_url(&code, SLICE(""));
 	assert_false(code.full);
 	assert_int_equal(code.size, 0);
 }
 
-static void test_every_byte_comes_back(void **state)
+static void test_every_byte_comes_back(void **)
 {
 	char bytes[256], memory[BASE64_BYTES(sizeof(bytes))], decoded[sizeof(memory)];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = (char)i;
 	for (size_t from = 0; from < 3; from++) {
@@ -88,23 +86,21 @@ static void test_every_byte_comes_back(void **state)
 	}
 }
 
-static void test_the_url_form_has_one_spelling(void **state)
+static void test_the_url_form_has_one_spelling(void **)
 {
 	static const struct slice bad[] = {SLICE_INIT(""), SLICE_INIT("A"), SLICE_INIT("Zm9vA"), SLICE_INIT("Zg=="),
 		SLICE_INIT("Zh"), SLICE_INIT("Zm9"), SLICE_INIT("Zm9+"), SLICE_INIT("Zm9/"), SLICE_INIT("Zm9v Zg"),
 		SLICE_INIT("Zm9v\r\n"), SLICE_INIT("Zm9v\0A"), SLICE_INIT("Zm9\xf6")};
 	char memory[16];
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_null(base64_decode_url(bad[i], memory, sizeof(memory)).data);
 }
 
-static void test_the_lenient_decoder_returns_what_it_could_read(void **state)
+static void test_the_lenient_decoder_returns_what_it_could_read(void **)
 {
 	char memory[16];
 
-	(void)state;
 	assert_text(base64_decode_lenient(SLICE("Zm9v Zm9v"), memory), "foo");
 	assert_text(base64_decode_lenient(SLICE("Zm9vY"), memory), "foo");
 	assert_text(base64_decode_lenient(SLICE("Zh"), memory), "f");

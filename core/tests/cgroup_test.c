@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,16 +81,14 @@ static void write_file(const char *root, const char *name, const char *text)
 	assert_int_equal(fclose(file), 0);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *)
 {
-	(void)status, (void)type, (void)walk;
 	return remove(path);
 }
 
-static void test_limits_of_each_layout(void **state)
+static void test_limits_of_each_layout(void **)
 {
-	(void)state;
-	for (const struct host *host = hosts; host < hosts + sizeof(hosts) / sizeof(hosts[0]); host++) {
+	for (const struct host *host = hosts; host < hosts + countof(hosts); host++) {
 		char root[] = "/tmp/tollgate-cgroup-XXXXXX";
 		struct cgroup_limits limits;
 
@@ -109,9 +108,8 @@ static unsigned shift_for(uint64_t limit_bytes)
 	return cgroup_memory_shift((struct cgroup_limits){.memory_bytes = limit_bytes}, 2048 * MIB);
 }
 
-static void test_sizes_are_halved_until_they_fit(void **state)
+static void test_sizes_are_halved_until_they_fit(void **)
 {
-	(void)state;
 	assert_int_equal(shift_for(NONE), 0);
 	assert_int_equal(shift_for(2048 * MIB), 0);
 	assert_int_equal(shift_for(2048 * MIB - 1), 1);

@@ -11,15 +11,13 @@ static volatile unsigned long functions_entered;
 __attribute__((no_instrument_function, used)) void __cyg_profile_func_enter(void *function, void *caller);
 __attribute__((no_instrument_function, used)) void __cyg_profile_func_exit(void *function, void *caller);
 
-void __cyg_profile_func_enter(void *function, void *caller)
+void __cyg_profile_func_enter(void *, void *)
 {
-	(void)function, (void)caller;
 	functions_entered++;
 }
 
-void __cyg_profile_func_exit(void *function, void *caller)
+void __cyg_profile_func_exit(void *, void *)
 {
-	(void)function, (void)caller;
 }
 /* NOLINTEND(bugprone-reserved-identifier, cert-dcl37-c, cert-dcl51-cpp) */
 

@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
@@ -48,7 +49,7 @@ static void test_all_forms_refuse_what_is_no_number(void **)
 		"nan", "e3", "1e", "1e+", "1e+-1", "1e0.5", "1e1e1", "1.e3"};
 
 	check_alike(nullptr, 3, NO);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		check_alike(texts[i], 3, NO);
 }
 

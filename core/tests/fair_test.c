@@ -23,9 +23,8 @@ static struct fair fair;
 static struct rand draws;
 static unsigned job_count;
 
-static int start(void **state)
+static int start(void **)
 {
-	(void)state;
 	memset(&fair, 0, sizeof(fair));
 	fair_init(&fair);
 	rand_seed(&draws, SEED);
@@ -77,9 +76,8 @@ static void expect_alike(uint64_t a, uint64_t b)
 	assert_in_range(a, b - b / 50, b + b / 50);
 }
 
-static void neither_more_work_nor_more_members_buy_more_time(void **state)
+static void neither_more_work_nor_more_members_buy_more_time(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 100; i++)
 		add(1, 1, 5000);
 	add(1, 2, 100);
@@ -93,11 +91,10 @@ static void neither_more_work_nor_more_members_buy_more_time(void **state)
 	expect_alike(used_ns(0, 101), used_ns(201, 1));
 }
 
-static void a_newcomer_overtakes_a_flood_and_has_saved_nothing_up(void **state)
+static void a_newcomer_overtakes_a_flood_and_has_saved_nothing_up(void **)
 {
 	const struct job *newcomer;
 
-	(void)state;
 	for (unsigned i = 0; i < 1000; i++)
 		add(1, 1, 1000);
 	for (unsigned i = 0; i < 500; i++)
@@ -112,11 +109,10 @@ static void a_newcomer_overtakes_a_flood_and_has_saved_nothing_up(void **state)
 	assert_in_range(newcomer->served, 40, 60);
 }
 
-static void what_was_used_is_forgotten_when_nobody_waits(void **state)
+static void what_was_used_is_forgotten_when_nobody_waits(void **)
 {
 	const struct job *again;
 
-	(void)state;
 	add(1, 1, 1000000000);
 	serve(false);
 	again = add(1, 1, 1);
@@ -124,20 +120,18 @@ static void what_was_used_is_forgotten_when_nobody_waits(void **state)
 	assert_ptr_equal(serve(false), again);
 }
 
-static void owners_take_turns_when_work_costs_nothing(void **state)
+static void owners_take_turns_when_work_costs_nothing(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 20; i++)
 		add(1 + i / 10, 1, 0);
 	for (unsigned i = 0; i < 20; i++)
 		assert_int_equal(serve(false)->owner.group, 1 + i % 2);
 }
 
-static void a_run_of_new_owners_starves_nobody(void **state)
+static void a_run_of_new_owners_starves_nobody(void **)
 {
 	const struct job *old = add(1, 1, 1000);
 
-	(void)state;
 	serve(true);
 	while (job_count < JOBS_MAX) {
 		add(1 + job_count, 1, 1000);
@@ -147,11 +141,10 @@ static void a_run_of_new_owners_starves_nobody(void **state)
 	assert_true(old->served > JOBS_MAX / FAIR_GROUPS / 2);
 }
 
-static void nothing_is_lost_among_more_owners_than_accounts(void **state)
+static void nothing_is_lost_among_more_owners_than_accounts(void **)
 {
 	unsigned waiting = 0;
 
-	(void)state;
 	while (job_count < JOBS_MAX)
 		add(rand_below(&draws, 2 * FAIR_GROUPS), rand_below(&draws, 2 * FAIR_MEMBERS), 1000);
 	for (unsigned i = 0; i < ROUNDS; i++) {

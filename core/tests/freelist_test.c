@@ -8,13 +8,12 @@
 
 enum { PIECE_BYTES = 32 };
 
-static void test_last_given_is_taken_first(void **state)
+static void test_last_given_is_taken_first(void **)
 {
 	struct freelist list = {0};
 	void *first = freelist_take(&list, PIECE_BYTES), *second = freelist_take(&list, PIECE_BYTES);
 	const uintptr_t expected[] = {(uintptr_t)second, (uintptr_t)first};
 
-	(void)state;
 	freelist_give(&list, first);
 	freelist_give(&list, second);
 	if (!REUSE_MEMORY)
@@ -28,11 +27,10 @@ static void test_last_given_is_taken_first(void **state)
 	}
 }
 
-static void test_no_more_than_the_bound_are_kept(void **state)
+static void test_no_more_than_the_bound_are_kept(void **)
 {
 	struct freelist list = {0};
 
-	(void)state;
 	for (unsigned i = 0; i < FREELIST_MAX + 2; i++)
 		freelist_give(&list, malloc(PIECE_BYTES));
 	assert_int_equal(list.count, REUSE_MEMORY ? FREELIST_MAX : 0);

@@ -52,13 +52,12 @@ static bool matches_plainly(const struct strings *globs, struct slice text, size
 	return false;
 }
 
-static void test_a_list_matches_what_one_of_its_globs_does(void **state)
+static void test_a_list_matches_what_one_of_its_globs_does(void **)
 {
 	char globs[GLOBS_MAX][GLOB_BYTES + 1], *pointers[GLOBS_MAX], bytes[2 * GLOB_BYTES];
 	unsigned compiled_verdicts[2] = {0};
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, SEED);
 	for (unsigned round = 0; round < LISTS; round++) {
 		struct strings list = {.count = 1 + (unsigned)rand_below(&rand, GLOBS_MAX), .list = pointers};

@@ -21,11 +21,10 @@ static void expect_zeros(size_t bytes)
 	free(table);
 }
 
-static void a_table_in_used_memory_is_zeros(void **state)
+static void a_table_in_used_memory_is_zeros(void **)
 {
 	size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), used_bytes = 16 * page_bytes;
 
-	(void)state;
 	mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	for (size_t bytes = 1; bytes < 5 * page_bytes; bytes += page_bytes / 3) {
 		char *used = malloc(used_bytes);

@@ -47,9 +47,8 @@ static uint64_t bytes_of(unsigned number)
 	return bytes;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	memset(&table, 0, sizeof(table));
 	held_bytes_set_bound(&table, TOTAL_MIB * MIB);
 	return 0;
@@ -67,11 +66,10 @@ static uint64_t fill(struct caller callers[static 2], unsigned number, enum held
 	return bytes_of(number) / MIB;
 }
 
-static void test_each_workspace_leaves_room_for_the_next(void **state)
+static void test_each_workspace_leaves_room_for_the_next(void **)
 {
 	struct caller first[2] = {0}, second[2] = {0};
 
-	(void)state;
 	assert_int_equal(fill(first, 1, HELD_ARRIVING), 60);
 	assert_int_equal(first[1].held.refusal, HELD_PER_WORKSPACE);
 	assert_int_equal(fill(first, 1, HELD_BEGUN), 67);
@@ -93,11 +91,10 @@ static unsigned fill_team(struct caller callers[static TOTAL_MIB], unsigned team
 	return count;
 }
 
-static void test_each_team_leaves_room_for_the_next_and_all_for_another_workspace(void **state)
+static void test_each_team_leaves_room_for_the_next_and_all_for_another_workspace(void **)
 {
 	struct caller teams[4][TOTAL_MIB], other[2] = {0};
 
-	(void)state;
 	assert_int_equal(fill_team(teams[0], 1), 60);
 	assert_int_equal(fill_team(teams[1], 2), 24);
 	assert_int_equal(fill_team(teams[2], 3), 1);
@@ -108,11 +105,10 @@ static void test_each_team_leaves_room_for_the_next_and_all_for_another_workspac
 	assert_int_equal(bytes_of(9), 85 * MIB);
 }
 
-static void test_one_large_request_fits_an_empty_workspace(void **state)
+static void test_one_large_request_fits_an_empty_workspace(void **)
 {
 	struct caller large = caller_of(1), more = caller_of(1), other = caller_of(2), third = caller_of(3);
 
-	(void)state;
 	assert_true(holding_take(&large.held, 130 * MIB, HELD_ARRIVING));
 	assert_false(holding_take(&more.held, 1, HELD_BEGUN));
 	assert_true(holding_take(&other.held, 40 * MIB, HELD_ARRIVING));
@@ -121,11 +117,10 @@ static void test_one_large_request_fits_an_empty_workspace(void **state)
 	assert_int_equal(table.total_bytes, 170 * MIB);
 }
 
-static void test_what_is_reserved_counts_and_cannot_be_refused(void **state)
+static void test_what_is_reserved_counts_and_cannot_be_refused(void **)
 {
 	struct caller early = caller_of(1), others[2] = {0};
 
-	(void)state;
 	assert_true(holding_reserve(&early.held, 20 * MIB, HELD_ARRIVING));
 	assert_int_equal(fill(others, 1, HELD_BEGUN), 67);
 	assert_false(holding_reserve(&early.held, 21 * MIB, HELD_BEGUN));
@@ -138,11 +133,10 @@ static void test_what_is_reserved_counts_and_cannot_be_refused(void **state)
 	assert_int_equal(bytes_of(1), 52 * MIB);
 }
 
-static void test_paid_holdings_take_turns_to_exceed_their_share(void **state)
+static void test_paid_holdings_take_turns_to_exceed_their_share(void **)
 {
 	struct caller first = caller_of(1), second = caller_of(1), others[2] = {0};
 
-	(void)state;
 	fill(others, 1, HELD_BEGUN);
 	first.held.is_paid = second.held.is_paid = true;
 	assert_true(holding_reserve(&first.held, 10 * MIB, HELD_BEGUN));
@@ -156,11 +150,10 @@ static void test_paid_holdings_take_turns_to_exceed_their_share(void **state)
 	assert_true(holding_reserve(&second.held, 10 * MIB, HELD_BEGUN));
 }
 
-static void test_a_turn_that_lasts_holds_up_no_other_workspace(void **state)
+static void test_a_turn_that_lasts_holds_up_no_other_workspace(void **)
 {
 	struct caller slow = caller_of(1), other = caller_of(2), hogs[2][2] = {0};
 
-	(void)state;
 	fill(hogs[0], 1, HELD_BEGUN);
 	other.owner.id++; /* Workspaces in one bucket share a turn. */
 	hogs[1][0] = hogs[1][1] = other;
@@ -171,20 +164,18 @@ static void test_a_turn_that_lasts_holds_up_no_other_workspace(void **state)
 	assert_true(holding_reserve(&other.held, 30 * MIB, HELD_BEGUN));
 }
 
-static void test_an_overdraft_narrows_no_other_share(void **state)
+static void test_an_overdraft_narrows_no_other_share(void **)
 {
 	struct caller hog = caller_of(1), other[2] = {0};
 
-	(void)state;
 	assert_true(holding_take(&hog.held, 300 * MIB, HELD_BEGUN));
 	assert_int_equal(fill(other, 2, HELD_ARRIVING), 19);
 }
 
-static void test_an_address_has_a_small_share_until_its_key_is_known(void **state)
+static void test_an_address_has_a_small_share_until_its_key_is_known(void **)
 {
 	struct caller caller = caller_of(1);
 
-	(void)state;
 	caller.owner.is_address = true;
 	assert_true(holding_take(&caller.held, 20 * MIB, HELD_ARRIVING));
 	assert_false(holding_take(&caller.held, 1, HELD_ARRIVING));
@@ -197,12 +188,11 @@ static void test_an_address_has_a_small_share_until_its_key_is_known(void **stat
 	assert_int_equal(bytes_of(2), 22 * MIB);
 }
 
-static void test_an_allowance_and_nobody_are_not_counted(void **state)
+static void test_an_allowance_and_nobody_are_not_counted(void **)
 {
 	struct caller small = caller_of(1), nobody = {.held.find_owner = find_owner};
 	uint64_t bytes;
 
-	(void)state;
 	small.held.covered_bytes = 64 * KIB;
 	assert_true(holding_take(&small.held, 64 * KIB, HELD_ARRIVING));
 	assert_true(holding_take(&nobody.held, 1000 * MIB, HELD_ARRIVING));
@@ -224,13 +214,12 @@ static size_t take_small_pieces(struct arena *arena, size_t most_bytes)
 	return bytes;
 }
 
-static void test_small_pieces_end_soon_after_the_share_and_leave_room_for_the_refusal(void **state)
+static void test_small_pieces_end_soon_after_the_share_and_leave_room_for_the_refusal(void **)
 {
 	struct caller hog[2] = {0}, caller = caller_of(1);
 	struct arena_pool pool;
 	struct arena arena;
 
-	(void)state;
 	arena_pool_init(&pool, 4);
 	arena_init(&arena, &pool, SIZE_MAX);
 	arena.holding = &caller.held;
@@ -250,13 +239,12 @@ static void test_small_pieces_end_soon_after_the_share_and_leave_room_for_the_re
 	arena_pool_fini(&pool);
 }
 
-static void test_an_arena_counts_its_blocks_and_refuses_large_ones_at_once(void **state)
+static void test_an_arena_counts_its_blocks_and_refuses_large_ones_at_once(void **)
 {
 	struct caller hog[2] = {0}, caller = caller_of(1);
 	struct arena arena, temporary;
 	struct arena_pool pool;
 
-	(void)state;
 	arena_pool_init(&pool, 4);
 	arena_init(&arena, &pool, SIZE_MAX);
 	arena.holding = &caller.held;
@@ -276,13 +264,12 @@ static void test_an_arena_counts_its_blocks_and_refuses_large_ones_at_once(void 
 	arena_pool_fini(&pool);
 }
 
-static void test_a_text_without_room_stays_as_it_was(void **state)
+static void test_a_text_without_room_stays_as_it_was(void **)
 {
 	struct caller hog[2] = {0}, caller = caller_of(1);
 	struct text text = {0};
 	struct large_pool pool;
 
-	(void)state;
 	large_pool_init(&pool, MIB);
 	fill(hog, 1, HELD_ARRIVING);
 	assert_true(large_text_add(&pool, &caller.held, &text, SLICE("kept"))); /* a short one may use the reserve */
@@ -293,9 +280,8 @@ static void test_a_text_without_room_stays_as_it_was(void **state)
 	large_pool_fini(&pool);
 }
 
-static void test_announced_bytes_get_room_as_they_arrive(void **state)
+static void test_announced_bytes_get_room_as_they_arrive(void **)
 {
-	(void)state;
 	for (size_t announced = 1; announced <= 1024 * MIB; announced += announced / 3 + 1) {
 		size_t room = large_room_for_announced(1, announced), copied = 0;
 
@@ -328,12 +314,11 @@ static void *take_and_give(void *seed)
 	return NULL;
 }
 
-static void test_threads_lose_no_byte(void **state)
+static void test_threads_lose_no_byte(void **)
 {
 	pthread_t threads[THREADS];
 	uint64_t seeds[THREADS];
 
-	(void)state;
 	rand_system(seeds, sizeof(seeds));
 	for (unsigned i = 0; i < THREADS; i++) {
 		printf("seed %" PRIu64 "\n", seeds[i]);
@@ -356,14 +341,13 @@ static void *ask_for_too_much(void *done)
 	return NULL;
 }
 
-static void test_a_refusal_on_another_thread_narrows_no_share(void **state)
+static void test_a_refusal_on_another_thread_narrows_no_share(void **)
 {
 	struct caller first = caller_of(2), second = caller_of(2);
 	_Atomic bool done = false;
 	unsigned refused_count = 0;
 	pthread_t thread;
 
-	(void)state;
 	holding_add(&first.held, MIB);
 	assert_int_equal(pthread_create(&thread, NULL, ask_for_too_much, &done), 0);
 	for (unsigned i = 0; i < 200000; i++) {

@@ -3,10 +3,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
-static void test_only_the_end_of_a_value_gets_a_comma(void **state)
+static void test_only_the_end_of_a_value_gets_a_comma(void **)
 {
 	static const struct {
 		const char *before, *after;
@@ -23,8 +24,7 @@ static void test_only_the_end_of_a_value_gets_a_comma(void **state)
 		{"[{} ", "[{} ,1"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		char memory[16] = "";
 		struct text json = text_over(memory, sizeof(memory) - 1);
 
@@ -34,12 +34,11 @@ static void test_only_the_end_of_a_value_gets_a_comma(void **state)
 	}
 }
 
-static void test_values(void **state)
+static void test_values(void **)
 {
 	char memory[256] = "";
 	struct text json = text_over(memory, sizeof(memory) - 1);
 
-	(void)state;
 	json_put_object(&json, NULL);
 	json_put_strings(&json, "list", (char *const[]){"", "\"", NULL}, 3);
 	json_put_text(&json, "text", SLICE_NONE);

@@ -15,9 +15,8 @@ struct digit {
 static struct digit digits[3];
 static struct list all;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	list_init(&all);
 	for (unsigned i = 0; i < 3; i++) {
 		digits[i].value = i + 1;
@@ -35,31 +34,28 @@ static unsigned number_in_list(void)
 	return number;
 }
 
-static void test_walks_in_both_directions(void **state)
+static void test_walks_in_both_directions(void **)
 {
 	unsigned reversed = 0;
 
-	(void)state;
 	list_for_each_reverse (digit, &all, struct digit, link)
 		reversed = 10 * reversed + digit->value;
 	assert_int_equal(number_in_list(), 123);
 	assert_int_equal(reversed, 321);
 }
 
-static void test_safe_walk_may_unlink_its_item(void **state)
+static void test_safe_walk_may_unlink_its_item(void **)
 {
-	(void)state;
 	list_for_each_safe (digit, &all, struct digit, link)
 		if (digit->value != 2)
 			list_remove(&digit->link);
 	assert_int_equal(number_in_list(), 2);
 }
 
-static void test_taking_follows_changes_and_empties_the_list(void **state)
+static void test_taking_follows_changes_and_empties_the_list(void **)
 {
 	unsigned taken = 0;
 
-	(void)state;
 	list_take_each (digit, &all, struct digit, link) {
 		taken = 10 * taken + digit->value;
 		list_remove(&digits[1].link);

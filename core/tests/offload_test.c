@@ -21,14 +21,12 @@ static struct {
 	unsigned job_count;
 } world;
 
-static void do_nothing(struct offload_job *job)
+static void do_nothing(struct offload_job *)
 {
-	(void)job;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	memset(&world, 0, sizeof(world));
 	mailbox_init(&world.shard.mailbox);
 	pace_init(&world.pace, &world.shard);

@@ -25,9 +25,8 @@ uint64_t clock_monotonic_ns(void)
 	return world.now_ns;
 }
 
-static int start(void **state)
+static int start(void **)
 {
-	(void)state;
 	memset(&world, 0, sizeof(world));
 	world.now_ns = world.shard.now_ns = NS_PER_S;
 	mailbox_init(&world.shard.mailbox);
@@ -64,9 +63,8 @@ static bool may_sleep(void)
 	return !atomic_load(&world.shard.mailbox.posted);
 }
 
-static void a_flood_is_spread_over_short_turns(void **state)
+static void a_flood_is_spread_over_short_turns(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < WORKS; i++)
 		arrive(i, 1);
 	while (world.done_count < WORKS) {
@@ -76,9 +74,8 @@ static void a_flood_is_spread_over_short_turns(void **state)
 	assert_true(may_sleep() && pace_has_time(&world.pace));
 }
 
-static void another_owner_goes_next(void **state)
+static void another_owner_goes_next(void **)
 {
-	(void)state;
 	for (unsigned i = 1; i < WORKS; i++)
 		arrive(i, 1);
 	end_turn();
@@ -88,9 +85,8 @@ static void another_owner_goes_next(void **state)
 	assert_ptr_equal(world.done[2 * WORKS_A_TURN], &world.works[0]);
 }
 
-static void withdrawn_work_does_not_run(void **state)
+static void withdrawn_work_does_not_run(void **)
 {
-	(void)state;
 	world.now_ns += PACE_TURN_NS;
 	arrive(0, 1);
 	pace_withdraw(&world.pace, &world.works[0]);
@@ -108,9 +104,8 @@ static void run_pieces(struct paced_work *work)
 		pace_postpone(&world.pace, (struct fair_owner){1, 1, 0}, work, run_pieces);
 }
 
-static void work_in_pieces_goes_on_in_each_turn(void **state)
+static void work_in_pieces_goes_on_in_each_turn(void **)
 {
-	(void)state;
 	world.pieces_left = WORKS;
 	run_pieces(&world.works[0]);
 	for (unsigned i = 0; i < WORKS / WORKS_A_TURN; i++)

@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 /* cmocka wants the above first. */
@@ -21,7 +22,7 @@ static void expect(const char *given, size_t bytes, const char *wanted)
 	assert_string_equal(message, wanted);
 }
 
-static void names_stay(void **state)
+static void names_stay(void **)
 {
 	static const char *const names[] = {"", "anthropic/claude-sonnet-4-5-20250929",
 		"meta-llama/Llama-4-Maverick-17B-128E-Instruct-FP8", "Qwen/Qwen3-235B-A22B-Instruct-2507-FP8",
@@ -29,12 +30,11 @@ static void names_stay(void **state)
 		"vk_01ARZ3NDEKTSV4RRFFQ69G5FAV", "/tmp/a1b2c3/d4e5f6/ca.pem", "https://example.org:8443/v1/a@b",
 		"9223372036854775808", "task-runner", "ada@example.org"};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		expect(names[i], 256, names[i]);
 }
 
-static void secrets_go_and_the_rest_stays(void **state)
+static void secrets_go_and_the_rest_stays(void **)
 {
 	static const char *const rows[][2] = {
 		{"kind: \"sk-1234\" is invalid", "kind: \"[redacted]\" is invalid"},
@@ -44,21 +44,19 @@ static void secrets_go_and_the_rest_stays(void **state)
 		{"Bearer 00000000-aaaa-4000-8000-000000000000.", "Bearer [redacted]."},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		expect(rows[i][0], 256, rows[i][1]);
 		expect(rows[i][1], 256, rows[i][1]);
 	}
 }
 
-static void a_message_that_grows_is_cut(void **state)
+static void a_message_that_grows_is_cut(void **)
 {
-	(void)state;
 	expect("sk-1 and more", 14, "[redacted] an");
 	expect("a sk-1", 11, "a ");
 }
 
-static void nearly_all_generated_keys_go(void **state)
+static void nearly_all_generated_keys_go(void **)
 {
 	enum { SEED = 1, KEYS = 10000 };
 	static const struct {
@@ -68,10 +66,9 @@ static void nearly_all_generated_keys_go(void **state)
 		{"gw_virt_", BASE62, 32}};
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
-	for (size_t f = 0; f < sizeof(forms) / sizeof(forms[0]); f++) {
+	for (size_t f = 0; f < countof(forms); f++) {
 		unsigned whole = 0;
 
 		for (unsigned n = 0; n < KEYS; n++) {

@@ -17,15 +17,13 @@ static struct {
 	const struct shard *ran_on, *done_on;
 } world;
 
-static void run(struct offload_job *job)
+static void run(struct offload_job *)
 {
-	(void)job;
 	world.ran_on = shard_current;
 }
 
-static void done(struct offload_job *job)
+static void done(struct offload_job *)
 {
-	(void)job;
 	world.done_on = shard_current;
 }
 
@@ -55,9 +53,8 @@ static void stop(void)
 	shard_close(&world.worker);
 }
 
-static void each_handler_runs_on_its_own_thread(void **state)
+static void each_handler_runs_on_its_own_thread(void **)
 {
-	(void)state;
 	start_and_do_job();
 	assert_ptr_equal(world.ran_on, world.offload.lanes[0].thread);
 	assert_ptr_equal(world.done_on, &world.worker);
@@ -72,15 +69,13 @@ static void post_reply_to_offload_thread(void)
 	stop();
 }
 
-static void a_handler_on_the_wrong_thread_aborts(void **state)
+static void a_handler_on_the_wrong_thread_aborts(void **)
 {
-	(void)state;
 	assert_child_aborts(post_reply_to_offload_thread, "on_returned", "shard_is_ours(job->shard)");
 }
 
-static void a_running_shard_is_ours_only_after_it_has_ended(void **state)
+static void a_running_shard_is_ours_only_after_it_has_ended(void **)
 {
-	(void)state;
 	start_and_do_job();
 	assert_false(shard_is_ours(&world.offload.threads[0]));
 	offload_stop(&world.offload);

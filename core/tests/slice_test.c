@@ -4,17 +4,17 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
 
-static void test_cut_gives_empty_fields_too(void **state)
+static void test_cut_gives_empty_fields_too(void **)
 {
 	const char *const fields[] = {"", "a", "", "bc", ""};
 	struct slice rest = SLICE(",a,,bc,");
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+	for (size_t i = 0; i < countof(fields); i++) {
 		assert_non_null(rest.data);
 		assert_true(slice_equal(slice_cut(&rest, ','), slice_of_string(fields[i])));
 	}
@@ -22,29 +22,26 @@ static void test_cut_gives_empty_fields_too(void **state)
 	assert_null(slice_cut(&rest, ',').data);
 }
 
-static void test_cut_stops_at_the_end_of_the_slice(void **state)
+static void test_cut_stops_at_the_end_of_the_slice(void **)
 {
 	struct slice rest = slice_of("ab,c", 2);
 
-	(void)state;
 	assert_true(slice_equal(slice_cut(&rest, ','), SLICE("ab")));
 	assert_null(rest.data);
 }
 
-static void test_trim_removes_only_spaces_and_tabs(void **state)
+static void test_trim_removes_only_spaces_and_tabs(void **)
 {
-	(void)state;
 	assert_true(slice_equal(slice_trim(SLICE(" \ta b\n\t ")), SLICE("a b\n")));
 	assert_int_equal(slice_trim(SLICE(" \t")).size, 0);
 	assert_null(slice_trim(SLICE_NONE).data);
 }
 
-static void test_compare_orders_unsigned_bytes_and_then_sizes(void **state)
+static void test_compare_orders_unsigned_bytes_and_then_sizes(void **)
 {
 	const struct slice sorted[] = {SLICE_NONE, SLICE("a"), SLICE("a\0"), SLICE("ab"), SLICE("b"), SLICE("\xff")};
-	const size_t count = sizeof(sorted) / sizeof(sorted[0]);
+	const size_t count = countof(sorted);
 
-	(void)state;
 	for (size_t i = 0; i < count; i++)
 		for (size_t j = 0; j < count; j++) {
 			assert_int_equal(slice_compare(sorted[i], sorted[j]) < 0, i < j);
@@ -52,24 +49,22 @@ static void test_compare_orders_unsigned_bytes_and_then_sizes(void **state)
 		}
 }
 
-static void test_decimal_takes_only_digits(void **state)
+static void test_decimal_takes_only_digits(void **)
 {
 	const char *const refused[] = {"", "+1", "-1", " 1", "1 ", "1/", "1:", "12345"};
 	uint64_t number;
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+	for (size_t i = 0; i < countof(refused); i++)
 		assert_false(slice_decimal(slice_of_string(refused[i]), 4, &number));
 	assert_true(slice_decimal(SLICE("9999999999999999999"), 19, &number));
 	assert_int_equal(number, UINT64_C(9999999999999999999));
 }
 
-static void search_word_finds_what_memmem_does(void **state)
+static void search_word_finds_what_memmem_does(void **)
 {
 	const char *given = getenv("SEED");
 	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
 
-	(void)state;
 	print_message("SEED=%u\n", seed);
 	srandom(seed);
 	assert_null(search_word(SLICE_NONE, SLICE("a")));
@@ -83,9 +78,8 @@ static void search_word_finds_what_memmem_does(void **state)
 	}
 }
 
-static void search_words_finds_what_memmem_does(void **state)
+static void search_words_finds_what_memmem_does(void **)
 {
-	(void)state;
 	print_message("SEED=1\n");
 	srandom(1);
 	for (unsigned round = 0; round < 10000; round++) {
@@ -106,11 +100,10 @@ static void search_words_finds_what_memmem_does(void **state)
 	}
 }
 
-static void a_difference_is_found_at_every_place(void **state)
+static void a_difference_is_found_at_every_place(void **)
 {
 	char a[100] = {0}, b[sizeof(a)] = {0};
 
-	(void)state;
 	for (size_t at = 0; at < sizeof(a); b[at++] = 0) {
 		b[at] = 1;
 		for (size_t size = 0; size <= sizeof(a); size++)

@@ -27,9 +27,8 @@ static void count_start(struct shard *shard)
 	world.starts += shard == &world.service;
 }
 
-static void open_note(struct letter *letter)
+static void open_note(struct letter *)
 {
-	(void)letter;
 	sem_post(&world.opened);
 }
 
@@ -65,9 +64,8 @@ static void close_world(void)
 	spawner_close(&world.spawner);
 }
 
-static void do_nothing(void *context)
+static void do_nothing(void *)
 {
-	(void)context;
 }
 
 static void post_from_other(void *note)
@@ -75,9 +73,8 @@ static void post_from_other(void *note)
 	shard_post(&world.service, &((struct note *)note)->letter, &world.other);
 }
 
-static void only_a_letter_starts_a_thread(void **state)
+static void only_a_letter_starts_a_thread(void **)
 {
-	(void)state;
 	open_world();
 	shard_call(&world.other, do_nothing, NULL);
 	shard_call(&world.spawner.shard, do_nothing, NULL);
@@ -93,9 +90,8 @@ static void *post(void *note)
 	return NULL;
 }
 
-static void senders_race_each_other_and_the_stop(void **state)
+static void senders_race_each_other_and_the_stop(void **)
 {
-	(void)state;
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		int opened;
 
@@ -113,11 +109,10 @@ static void senders_race_each_other_and_the_stop(void **state)
 }
 
 /* No address space has room for such a stack. */
-static void a_thread_that_cannot_be_made_is_tried_again(void **state)
+static void a_thread_that_cannot_be_made_is_tried_again(void **)
 {
 	pthread_attr_t usual, huge;
 
-	(void)state;
 	open_world();
 	pthread_getattr_default_np(&usual);
 	pthread_attr_init(&huge);

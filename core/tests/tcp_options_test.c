@@ -28,9 +28,8 @@ static void assert_options_and_close(int socket)
 	close(socket);
 }
 
-static void on_connected(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_connected(struct op *, int result, uint32_t, struct buffer *)
 {
-	(void)op, (void)flags, (void)buffer;
 	assert_int_equal(result, 0);
 }
 
@@ -60,15 +59,13 @@ static void check_both_ends(uint32_t without)
 	ring_close(ring);
 }
 
-static void test_with_all_that_the_kernel_offers(void **state)
+static void test_with_all_that_the_kernel_offers(void **)
 {
-	(void)state;
 	check_both_ends(0);
 }
 
-static void test_as_on_linux_6_1(void **state)
+static void test_as_on_linux_6_1(void **)
 {
-	(void)state;
 	check_both_ends(RING_NO_SQARRAY | RING_SOCKET_OPTIONS | RING_RECEIVE_LIMIT);
 }
 

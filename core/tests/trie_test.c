@@ -69,12 +69,11 @@ static void change(struct version *version, unsigned number, bool put)
 		assert_true(trie_remove(&version->trie, name_of(number, memory)));
 }
 
-static void versions_are_independent(void **state)
+static void versions_are_independent(void **)
 {
 	static struct version versions[VERSIONS];
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (unsigned step = 0; step < STEPS; step++) {

@@ -4,12 +4,12 @@
 #include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <wchar.h>
 #include <cmocka.h>
 
-static void test_every_code_point(void **state)
+static void test_every_code_point(void **)
 {
-	(void)state;
 	assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
 	for (uint32_t code = 0; code <= 0x10ffff; code++) {
 		char ours[4], theirs[16];
@@ -25,14 +25,13 @@ static void test_every_code_point(void **state)
 	}
 }
 
-static void test_malformed_at_every_place(void **state)
+static void test_malformed_at_every_place(void **)
 {
 	static const char *const malformed[] = {
 		"\x80", "\xc0\xaf", "\xc3", "\xe0\x9f\xbf", "\xe2\x82", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80", "\xff"};
 	char text[32];
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++)
+	for (size_t i = 0; i < countof(malformed); i++)
 		for (size_t at = 0; at + strlen(malformed[i]) <= sizeof(text); at++) {
 			memset(text, 'a', sizeof(text));
 			memcpy(text + at, malformed[i], strlen(malformed[i]));
@@ -40,15 +39,14 @@ static void test_malformed_at_every_place(void **state)
 		}
 }
 
-static void test_cuts(void **state)
+static void test_cuts(void **)
 {
 	static const size_t before[] = {0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 10},
 			    after[] = {0, 1, 3, 3, 6, 6, 6, 10, 10, 10, 10, 10};
 	const struct slice text = SLICE("aé€𝄞");
 
-	(void)state;
 	assert_int_equal(utf8_count(text), 4);
-	for (size_t bytes = 0; bytes < sizeof(before) / sizeof(before[0]); bytes++) {
+	for (size_t bytes = 0; bytes < countof(before); bytes++) {
 		assert_int_equal(utf8_cut(text, bytes).size, before[bytes]);
 		assert_int_equal(utf8_cut_after(text, bytes).size, after[bytes]);
 	}

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <time.h>
@@ -11,35 +12,32 @@
 
 enum { HOUR = 3600, DAY = 86400 };
 
-static void test_names(void **state)
+static void test_names(void **)
 {
 	static const char *const names[] = {"", "/etc/passwd", "../zoneinfo/UTC", "Europe/../UTC", "Europe/Ber lin",
 		"a\nb", "ABCDEFGHIJKLMNOPQRSTUVWXYZABCDEFGHIJKLMNOPQRSTUVWXYZABCDEFGHIJKL"};
 	struct zone zone;
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		assert_int_equal(zone_load(slice_of_string(names[i]), &zone), -EINVAL);
 	assert_int_equal(zone_load(slice_of_string("No/Such_Zone"), &zone), -ENOENT);
 }
 
 /* A stored setting with such a name still opens and counts in UTC, which it would not after -EINVAL. */
-static void test_files_that_are_no_zones(void **state)
+static void test_files_that_are_no_zones(void **)
 {
 	struct zone zone;
 	int rc = zone_load(SLICE("right/Europe/Berlin"), &zone);
 
-	(void)state;
 	assert_true(rc == -EBADMSG || rc == -ENOENT); /* Debian 13 has these in a package of their own */
 	assert_int_equal(zone_load(SLICE("leapseconds"), &zone), -EBADMSG);
 	assert_int_equal(zone_load(SLICE("Europe"), &zone), -EBADMSG);
 }
 
-static void test_a_file_is_kept_once(void **state)
+static void test_a_file_is_kept_once(void **)
 {
 	struct zone zone, again;
 
-	(void)state;
 	setenv("TZDIR", "/nowhere", 1);
 	assert_int_equal(zone_load(SLICE("Europe/Vienna"), &zone), 0);
 	assert_int_equal(zone_load(SLICE("Europe///Vienna"), &again), 0);
@@ -48,22 +46,20 @@ static void test_a_file_is_kept_once(void **state)
 	assert_int_equal(zone_ahead_s(&zone, 0), HOUR);
 }
 
-static void test_no_rules_are_utc(void **state)
+static void test_no_rules_are_utc(void **)
 {
-	(void)state;
 	assert_int_equal(zone_ahead_s(&(struct zone){0}, 1800000000), 0);
 }
 
 /* Every 37 hours from 1970 to 2100, where the system has the database. */
-static void test_against_the_library(void **state)
+static void test_against_the_library(void **)
 {
 	static const char *const names[] = {"Europe/Berlin", "America/New_York", "Australia/Lord_Howe",
 		"Africa/Casablanca", "Asia/Kolkata", "America/Santiago", "Pacific/Apia", "Europe/Dublin",
 		"America/Nuuk", "UTC"};
 	struct zone zone;
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		if (zone_load(slice_of_string(names[i]), &zone) == -ENOENT)
 			skip();
 		assert_int_equal(zone_load(slice_of_string(names[i]), &zone), 0);

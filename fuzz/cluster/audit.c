@@ -206,12 +206,11 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 
 /* ---- forfeits ---- */
 
-static void note_loans(struct machine *machine, bool crash)
+static void note_loans(struct machine *machine, bool)
 {
 	struct audit *audit = machine->world->context;
 	struct audited_node *node = audit_node(audit, machine);
 
-	(void)crash;
 	node->lent = 0;
 	for (unsigned window = 0; window < audit->windows; window++)
 		node->lent += audit_books(audit, machine, window).lent[node - audit->nodes];

@@ -548,9 +548,8 @@ static void expect_credited(struct machine *machine, const char *usd)
 			(int)credited.size, credited.data, usd);
 }
 
-static void count_record(void *count, const struct gossip_record *record)
+static void count_record(void *count, const struct gossip_record *)
 {
-	(void)record;
 	++*(unsigned *)count;
 }
 

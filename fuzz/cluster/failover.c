@@ -3,6 +3,8 @@
  * most 1 % of the budget is written off. That comes back when the victims do. No two nodes mint at once, and audit.c
  * checks P1 throughout.
  */
+#include <stdcountof.h>
+
 #include "fuzz/cluster/audit.h"
 #include "route/metering/escrow/internal.h"
 #include "route/metering/escrow/service.h"
@@ -312,7 +314,7 @@ static int64_t tokens_left(struct run *run, const struct machine *machine)
 
 static uint64_t failover(uint64_t seed)
 {
-	const struct blow *blow = &blows[seed % (sizeof(blows) / sizeof(*blows))];
+	const struct blow *blow = &blows[seed % countof(blows)];
 	struct world *world;
 	struct run run;
 	int64_t unspent;

@@ -1,4 +1,6 @@
 /* The menu of faults that a storm draws from. */
+#include <stdcountof.h>
+
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"
 #include "store/disk_sim.h"
@@ -137,7 +139,7 @@ static void on_next_fault(struct sim_event *event)
 	enum { LEASE_ROWS = 2 };
 	struct world *world = container_of(event, struct world, next_fault);
 	struct machine *machine = world_pick(world);
-	size_t rows = sizeof(menu) / sizeof(*menu) - (world->faults & FAULTS_OF_LEASES ? 0 : LEASE_ROWS);
+	size_t rows = countof(menu) - (world->faults & FAULTS_OF_LEASES ? 0 : LEASE_ROWS);
 	size_t drawn = sim_between(world->sim, 0, rows - 1);
 
 	if (machine && (world->faults & FAULT_NEWER))

@@ -4,6 +4,7 @@
  */
 #include <limits.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -204,9 +205,8 @@ static const struct traffic {
 	{"reservations of 1 %", 5, 3, 500000, 16, UINT_MAX},
 };
 
-static void configure_budgets(struct machine *machine, struct bytes *yaml)
+static void configure_budgets(struct machine *, struct bytes *yaml)
 {
-	(void)machine;
 	bytes_add(yaml, SLICE("keys:\n"));
 	for (unsigned i = 0; i < BUDGETS; i++)
 		bytes_print(
@@ -275,7 +275,7 @@ static void check_spend_is_known(struct world *world)
 /* The seed chooses the row. */
 static uint64_t budget_bytes(uint64_t seed)
 {
-	const struct traffic *traffic = &traffics[(seed - 1) % (sizeof(traffics) / sizeof(traffics[0]))];
+	const struct traffic *traffic = &traffics[(seed - 1) % countof(traffics)];
 	unsigned count = traffic->nodes;
 	struct world *world = world_open(seed, 0);
 	uint64_t before[MACHINES_MAX] = {0}, all = 0, at_home;

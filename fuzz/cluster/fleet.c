@@ -4,9 +4,8 @@
 
 #define KEY "sk-fleet-0123456789abcdef0123456789"
 
-static void configure(struct machine *machine, struct bytes *yaml)
+static void configure(struct machine *, struct bytes *yaml)
 {
-	(void)machine;
 	bytes_add(yaml, SLICE("keys: [{ name: fleet, secret: " KEY " }]\n"));
 }
 

@@ -21,14 +21,13 @@ static void configure(struct machine *machine, struct bytes *yaml)
 }
 
 /* A share of so small a limit is one call. */
-static void on_billed(struct ask *call, int64_t nusd)
+static void on_billed(struct ask *call, int64_t)
 {
 	struct world *world = call->machine->world;
 	struct counts *counts = world->context;
 	unsigned *served = counts->story == OPEN ? &counts->served_at[call->machine->index] : &counts->served;
 	unsigned bound = LIMIT + (counts->story == SHARE ? world->machine_count : 0);
 
-	(void)nusd;
 	counts->served++;
 	counts->served_at[call->machine->index]++;
 	if (*served > bound)

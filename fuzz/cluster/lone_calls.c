@@ -52,13 +52,12 @@ static void expect_served(const struct ask *call, uint64_t most_wait_ns, const c
 }
 
 /* A large call has the traffic as its context. */
-static void on_billed(struct ask *call, int64_t nusd)
+static void on_billed(struct ask *call, int64_t)
 {
 	struct world *world = call->machine->world;
 	struct traffic *traffic = world->context;
 	uint64_t now_ns = sim_now_ns(world->sim);
 
-	(void)nusd;
 	if (call->context && now_ns < traffic->busy_until_ns)
 		broken(world->sim, P26, "%s sent a large call while another call ran", call->machine->name);
 	if (traffic->busy_until_ns < now_ns + call->provider_ns)

@@ -20,9 +20,8 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 	broken(context, "the configuration is valid", "line %u, column %u: %s", line, column, message);
 }
 
-static void note_warning(void *context, unsigned line, unsigned column, const char *message)
+static void note_warning(void *context, unsigned line, unsigned column, const char *)
 {
-	(void)message;
 	sim_note(context, NULL, "warning", line, column);
 }
 

@@ -4,6 +4,8 @@
  */
 #include "fuzz/cluster/quotas.h"
 
+#include <stdcountof.h>
+
 #include <sys/param.h>
 
 enum { KEY_METER = 1, TEAM_METER };
@@ -99,22 +101,20 @@ static bool is_partitioned(const struct quota_machine *node)
 	return node->in_minority && node->world->now_ns - node->world->event_ns < PARTITION_NS;
 }
 
-static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
+static uint64_t host_home_of(void *context, uint64_t, uint32_t *generation)
 {
 	const struct quota_machine *node = context;
 
-	(void)workspace;
 	*generation = node->world->generation - (node->world->now_ns < node->news_ns);
 	if (is_partitioned(node) && node->world->now_ns - node->world->event_ns >= HOME_LEASE_NS)
 		return 0;
 	return 1 + *generation % 2;
 }
 
-static uint64_t host_takeover_age_ns(void *context, uint64_t workspace)
+static uint64_t host_takeover_age_ns(void *context, uint64_t)
 {
 	const struct quota_world *world = ((const struct quota_machine *)context)->world;
 
-	(void)workspace;
 	return world->takeover_ns ? world->now_ns - world->takeover_ns : UINT64_MAX;
 }
 
@@ -158,13 +158,12 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 }
 
 /* Restores a meter as a node would from its receipts. */
-static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
+static void host_restore(void *context, uint64_t id, struct slice, struct limit_meter *meter)
 {
 	const struct quota_machine *node = context;
 	const struct quota_world *world = node->world;
 	struct limit_scope scope = {.meter = meter};
 
-	(void)name;
 	limit_set(&scope.limits, world->kind, id == TEAM_METER);
 	for (const struct admission *at = world->admissions; at < world->admissions + world->admitted; at++) {
 		struct limit_time time = host_time(context);
@@ -483,7 +482,7 @@ static void choose_shape(struct quota_world *world)
 	static const enum limit_kind kinds[] = {
 		LIMIT_RPM, LIMIT_RPM, LIMIT_RPM, LIMIT_TPM, LIMIT_TPM, LIMIT_RPH, LIMIT_RPD, LIMIT_CONCURRENCY};
 
-	world->kind = world->story == WITHIN_LIMIT ? LIMIT_RPM : kinds[draw(world, sizeof(kinds) / sizeof(kinds[0]))];
+	world->kind = world->story == WITHIN_LIMIT ? LIMIT_RPM : kinds[draw(world, countof(kinds))];
 	world->node_count = 2 + (unsigned)draw(world, NODES_MAX - 1);
 	world->shard_count = 1 + (unsigned)draw(world, draw(world, 16) ? 2 : SHARDS_MAX);
 	world->limit = 7 + draw(world, world->kind == LIMIT_CONCURRENCY || !draw(world, 4) ? 100 : 800);

@@ -1,4 +1,6 @@
 /* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of writes is the oracle. */
+#include <stdcountof.h>
+
 #include "fuzz/cluster/workload.h"
 #include "proto/gossip/tests/network.h"
 #include "core/pack.h"
@@ -222,7 +224,7 @@ static void storm(struct network *network, uint64_t faults)
 		check_counters(core);
 		write_some(core);
 		network_run(network, sim_between(network->sim, 0, 800 * NS_PER_MS));
-		if (drawn < sizeof(menu) / sizeof(*menu) && (faults >> drawn & 1))
+		if (drawn < countof(menu) && (faults >> drawn & 1))
 			menu[drawn](core);
 	}
 }

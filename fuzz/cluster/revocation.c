@@ -6,6 +6,7 @@
 #include "fuzz/cluster/world.h"
 #include "route/control/tenancy/replication/replicator_internal.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { STEPS = 28, SECRETS_MAX = STEPS + 4, TEXT_BYTES = 160 };
@@ -161,7 +162,7 @@ static void change_other(struct machine *machine)
 		{"PATCH", "/admin/routing", "{\"quality_threshold\":0.25}"},
 		{"PATCH", "/admin/routing", "{\"quality_threshold\":null}"},
 	};
-	const char *const *change = changes[draw(machine->world, sizeof(changes) / sizeof(changes[0]))];
+	const char *const *change = changes[draw(machine->world, countof(changes))];
 
 	admin(machine, change[0], change[1], change[2]);
 }
@@ -231,7 +232,7 @@ static uint64_t revocation(uint64_t seed)
 	world_run(world, NS_PER_S);
 	for (unsigned i = 0; i < history.count; i++)
 		check_ended(world, &history.secrets[i]);
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < countof(lists); i++)
 		check_same(world, lists[i]);
 	return world_close(world);
 }
@@ -253,10 +254,8 @@ static void expect_text(struct ask *ask, const char *text, const char *property)
 			(int)ask->body.size, ask->body.data);
 }
 
-static bool drop_datagram(void *context, const struct sim_datagram *datagram)
+static bool drop_datagram(void *, const struct sim_datagram *)
 {
-	(void)context;
-	(void)datagram;
 	return false;
 }
 
@@ -460,7 +459,7 @@ static uint64_t key_cases(uint64_t seed)
 
 	world->context = &history;
 	world->machine_count = 3;
-	cases[seed % (sizeof(cases) / sizeof(cases[0]))](world, history.secrets);
+	cases[seed % countof(cases)](world, history.secrets);
 	return world_close(world);
 }
 WORKLOAD(key_cases, .sampled = true);

@@ -2,6 +2,8 @@
  * An agent's turn at a node that is far from the owner asks its run, its limits and its budgets at once (P24). What one
  * of them has granted goes back if the turn is not served.
  */
+#include <stdcountof.h>
+
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"
 #include "route/metering/escrow/service.h"
@@ -24,18 +26,21 @@ static const struct row {
 	const char *name, *yaml;
 	unsigned max_tokens, trips, trips_in_three_regions;
 } rows[] = {
-	{"nothing", "", WHOLE_TOKENS, 0, 0}, {"tpm", TPM, WHOLE_TOKENS, 1, 2}, {"budget", DAILY, WHOLE_TOKENS, 1, 2},
-	{"run", RUN, WHOLE_TOKENS, 1, 1}, {"tpm-budget", TPM DAILY, WHOLE_TOKENS, 1, 2},
-	{"tpm-budget-run", TPM DAILY RUN, WHOLE_TOKENS, 1, 2}, {"no-max-tokens", TPM DAILY RUN, 0, 1, 2},
+	{"nothing", "", WHOLE_TOKENS, 0, 0},
+	{"tpm", TPM, WHOLE_TOKENS, 1, 2},
+	{"budget", DAILY, WHOLE_TOKENS, 1, 2},
+	{"run", RUN, WHOLE_TOKENS, 1, 1},
+	{"tpm-budget", TPM DAILY, WHOLE_TOKENS, 1, 2},
+	{"tpm-budget-run", TPM DAILY RUN, WHOLE_TOKENS, 1, 2},
+	{"no-max-tokens", TPM DAILY RUN, 0, 1, 2},
 	{"person-team", TPM DAILY RUN ", team: search", WHOLE_TOKENS, 1, 2},
 	{"rpm", ", limits: { rpm: 1000 }" DAILY RUN, WHOLE_TOKENS, 2, 3}, /* a large body passes it before it is read */
 };
 
-enum { ROWS = sizeof(rows) / sizeof(rows[0]), TURNS = 3 };
+enum { ROWS = countof(rows), TURNS = 3 };
 
-static void configure(struct machine *machine, struct bytes *yaml)
+static void configure(struct machine *, struct bytes *yaml)
 {
-	(void)machine;
 	bytes_print(yaml,
 		"workspaces: [{ id: default, users: { header: x-user } }]\n"
 		"teams:\n"
@@ -110,9 +115,8 @@ static struct world *open_world(uint64_t seed, unsigned region_count, bool estim
 
 /* ---- how long a turn waits ---- */
 
-static void note_trips(struct ask *turn, int64_t nusd)
+static void note_trips(struct ask *turn, int64_t)
 {
-	(void)nusd;
 	*(uint64_t *)turn->context = (sim_now_ns(turn->machine->world->sim) - turn->sent_ns) / ROUND_TRIP_NS;
 }
 

@@ -1,4 +1,5 @@
 /* How much of a budget the nodes hold: little under load (P14), and a standing share while nobody calls (P15). */
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #include "fuzz/cluster/audit.h"
@@ -224,7 +225,7 @@ static uint64_t loaded(uint64_t seed, const struct load *load, bool prints)
 
 static uint64_t loans(uint64_t seed)
 {
-	return loaded(seed, &loads[(seed - 1) % (sizeof(loads) / sizeof(loads[0]))], true);
+	return loaded(seed, &loads[(seed - 1) % countof(loads)], true);
 }
 WORKLOAD(loans, .on_request = true);
 
@@ -309,6 +310,6 @@ static uint64_t quiet(uint64_t seed)
 
 static uint64_t shares(uint64_t seed)
 {
-	return seed % 5 ? quiet(seed) : loaded(seed, &loads[seed / 5 % (sizeof(loads) / sizeof(loads[0]))], false);
+	return seed % 5 ? quiet(seed) : loaded(seed, &loads[seed / 5 % countof(loads)], false);
 }
 WORKLOAD(shares, .sampled = true);

@@ -61,9 +61,8 @@ static void on_answer(struct sim_peer *peer, const char *bytes, size_t size)
 		end_ask(ask, ask->wire.status);
 }
 
-static void on_hung_up(struct sim_peer *peer, int result)
+static void on_hung_up(struct sim_peer *peer, int)
 {
-	(void)result;
 	end_ask(container_of(peer, struct ask, peer), 0);
 }
 

@@ -1,6 +1,7 @@
 /* See audit.h. */
 #include "fuzz/sim/audit.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -76,9 +77,8 @@ static int64_t sent_again_nusd(const struct scenario *s, const struct call *call
  * A call that ends without its provider's count is booked at an estimate. check_stopped() says where none may, and
  * check_floor() how low it may be. What a crash interrupts is covered by the rest of its reservation.
  */
-static int64_t estimated_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+static int64_t estimated_nusd(const struct scenario *, const struct call *call, int64_t unbooked_nusd)
 {
-	(void)s;
 	return call->booked_incomplete && !(call->booked_interrupted && call->attempt_count == 1) ? unbooked_nusd : 0;
 }
 
@@ -93,7 +93,7 @@ static int64_t allowed_nusd(const struct scenario *s, const struct call *call)
 {
 	int64_t unbooked_nusd = MAX(invoice_call_nusd(s, call) - call->booked_nusd, 0), nusd = 0;
 
-	for (size_t i = 0; i < sizeof(allowances) / sizeof(allowances[0]); i++)
+	for (size_t i = 0; i < countof(allowances); i++)
 		nusd += allowances[i](s, call, unbooked_nusd);
 	return MIN(nusd, unbooked_nusd);
 }

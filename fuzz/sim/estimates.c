@@ -1,6 +1,8 @@
 /* See estimates.h. */
 #include "fuzz/sim/estimates.h"
 
+#include <stdcountof.h>
+
 #include "fuzz/sim/agents.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/invoice.h"
@@ -33,11 +35,11 @@ static void draw_short_race(struct scenario *s)
 /* The budgets are so small that most run out. */
 void estimates_draw(struct scenario *s)
 {
-	static void (*const kinds[])(struct scenario * s) = {draw_short_race, spending_draw, agents_draw, agents_draw};
+	static void (*const kinds[])(struct scenario *s) = {draw_short_race, spending_draw, agents_draw, agents_draw};
 	struct terms *t = &s->terms;
 
 	t->estimates = true;
-	kinds[pick(s, 0, sizeof(kinds) / sizeof(*kinds) - 1)](s);
+	kinds[pick(s, 0, countof(kinds) - 1)](s);
 	if (!t->spending.on)
 		return;
 	t->requests_each = MIN(t->requests_each, 24);

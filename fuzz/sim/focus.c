@@ -1,6 +1,8 @@
 /* See focus.h. */
 #include "fuzz/sim/focus.h"
 
+#include <stdcountof.h>
+
 #include "core/kconfig.h"
 #include "fuzz/sim/agents.h"
 #include "fuzz/sim/audit.h"
@@ -362,7 +364,7 @@ static void unconfirmed_batches(struct scenario *s)
 void focus_draw(struct scenario *s)
 {
 	/* tools/tests/suites/simulations.py names each row by its first seed, so add new ones at the end. */
-	static void (*const rows[])(struct scenario * s) = {end_of_budget, end_of_balance, open_ends, leased_requests,
+	static void (*const rows[])(struct scenario *s) = {end_of_budget, end_of_balance, open_ends, leased_requests,
 		leased_money, daily_limit, power_cuts, scarce_credentials, early_failures, hedges, slow_readers,
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage,
 		stopped_streams, lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers,
@@ -370,7 +372,7 @@ void focus_draw(struct scenario *s)
 		unconfirmed_batches, cut_reasoning, cut_files, long_answers};
 
 	s->terms.focus.on = true;
-	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % (sizeof(rows) / sizeof(*rows))](s);
+	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % countof(rows)](s);
 }
 
 /* A reservation that is too small would otherwise show only in the one call that ends a budget. */

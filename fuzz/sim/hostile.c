@@ -1,6 +1,8 @@
 /* A hostile workspace: see hostile.h. */
 #include "fuzz/sim/hostile.h"
 
+#include <stdcountof.h>
+
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/bytes.h"
 
@@ -76,7 +78,7 @@ static enum sim_call_kind draw_kind(struct scenario *s)
 		return CALL_DEPOSIT;
 	}
 	if (chance(s, HALF / 4))
-		return bad[pick(s, 0, sizeof(bad) / sizeof(bad[0]) - 1)];
+		return bad[pick(s, 0, countof(bad) - 1)];
 	return (enum sim_call_kind)pick(s, CALL_CHAT, CALL_COMPLETION_STREAM);
 }
 

@@ -11,14 +11,13 @@ static const struct config_node *parse_row(const struct catalog_row *row, struct
 
 #include <stdlib.h>
 
-const struct config_node *catalog_row_tree(const struct catalog_row *row, struct config_memory *memory)
+const struct config_node *catalog_row_tree(const struct catalog_row *row, struct config_memory *)
 {
 	static _Thread_local struct config_memory kept = {.max_bytes = SIZE_MAX};
 	static _Thread_local struct trie trees; /* by the address of the row's text */
 	const struct slice name = slice_of(&row->yaml.data, sizeof(row->yaml.data));
 	const struct config_node *tree = row->node ? row->node : trie_get(&trees, name);
 
-	(void)memory;
 	if (tree)
 		return tree;
 	tree = parse_row(row, &kept);

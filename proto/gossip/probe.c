@@ -98,11 +98,10 @@ void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct
 	post_number(gossip, target, MESSAGE_PING, relay.number);
 }
 
-void gossip_on_nack(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
+void gossip_on_nack(struct gossip *gossip, const struct arrival *, struct unpacker *body)
 {
 	uint64_t number = unpack_u32(body);
 
-	(void)from;
 	for (struct gossip_group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
 		if (group->probe.number == number && group->probe.nacks_missing)
 			group->probe.nacks_missing--;

@@ -2,6 +2,7 @@
 #include "proto/http/client.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 const char *http_failure_name(enum http_failure failure)
 {
@@ -18,6 +19,6 @@ const char *http_failure_name(enum http_failure failure)
 		[HTTP_FAILURE_TOTAL_TIMEOUT] = "total timeout",
 	};
 
-	assert((unsigned)failure < sizeof(names) / sizeof(names[0]));
+	assert((unsigned)failure < countof(names));
 	return names[failure];
 }

@@ -18,10 +18,8 @@ static void *allocate(void *arena, unsigned count, unsigned size)
 	return arena_alloc(arena, (size_t)count * size);
 }
 
-static void leave_to_arena(void *arena, void *memory)
+static void leave_to_arena(void *, void *)
 {
-	(void)arena;
-	(void)memory;
 }
 
 struct gzip *gzip_open(struct arena *arena)

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum { GROUPS_MAX = 64, WIDTH_MAX = 1 << 20, CODE_POINT_MAX = 0x10ffff };
 
@@ -126,10 +127,10 @@ static bool rewrite_property(struct rewriting *r, unsigned char letter)
 
 	if (!take(r, "{"))
 		return refuse(r, "\\p needs a name in braces");
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds) && !take(r, kinds[i]); i++)
+	for (size_t i = 0; i < countof(kinds) && !take(r, kinds[i]); i++)
 		continue;
 	name = take_until(r, '}');
-	for (size_t i = 0; i < sizeof(categories) / sizeof(*categories); i++)
+	for (size_t i = 0; i < countof(categories); i++)
 		if (slice_equal(name, slice_of_string(categories[i][0])))
 			name = slice_of_string(categories[i][1]);
 	text_string(r->out, letter == 'p' ? "\\p{" : "\\P{");

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { NODES_MAX = 4096, PATTERN_BYTES_MAX = 4096, PATTERNS_MEMORY_BYTES_MAX = 32 << 20, QUOTED_BYTES_MAX = 48 };
@@ -464,7 +465,7 @@ static const struct {
 static bool read_keyword(struct making *m, struct schema_node *node, json_ref value)
 {
 	const struct slice name = json_key(m->json, value);
-	const size_t count = sizeof(keywords) / sizeof(*keywords);
+	const size_t count = countof(keywords);
 
 	for (size_t i = 0; i < count; i++)
 		if (slice_equal(name, slice_of_string(keywords[i].name)))

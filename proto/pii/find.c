@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <pthread.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -70,9 +71,9 @@ static void compile_proposals(void)
 	pii_print_key_prefixes(&text);
 	assert(!text.full);
 	config_memory_init(&memory, SIZE_MAX);
-	usual_proposals = patterns_compile(
-		expressions, COUNT_OF(expressions) - RARE_KIND_COUNT, PATTERNS_ENDS, &memory, &problem);
-	all_proposals = patterns_compile(expressions, COUNT_OF(expressions), PATTERNS_ENDS, &memory, &problem);
+	usual_proposals =
+		patterns_compile(expressions, countof(expressions) - RARE_KIND_COUNT, PATTERNS_ENDS, &memory, &problem);
+	all_proposals = patterns_compile(expressions, countof(expressions), PATTERNS_ENDS, &memory, &problem);
 }
 
 bool pii_prepare(void)
@@ -147,7 +148,7 @@ static bool decide_by_form(struct probe *probe, size_t at)
 		return false;
 	if (is_plain_word(probe, at))
 		return false;
-	for (size_t i = 0; i < COUNT_OF(deciders); i++)
+	for (size_t i = 0; i < countof(deciders); i++)
 		if ((probe->rules->kinds & deciders[i].kinds) && deciders[i].decide(probe, at))
 			return true;
 	return false;
@@ -302,12 +303,11 @@ static bool is_number_worth_deciding(struct search *search, size_t first_digit)
 	return false;
 }
 
-static int on_proposal(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+static int on_proposal(unsigned index, unsigned long long, unsigned long long end, unsigned, void *context)
 {
 	struct search *search = context;
 	size_t at = end > LEAD_BYTES ? end - LEAD_BYTES : 0;
 
-	(void)begin, (void)flags;
 	if (index == NUMBER_PROPOSAL && !is_number_worth_deciding(search, end - NUMBER_PROPOSAL_BYTES))
 		return pii_scanner_is_exhausted(search->scanner);
 	while (at > search->next && end - at < LEAD_BYTES + WORD_BYTES_MAX && search->probe.bytes[at - 1] > ' ')
@@ -368,7 +368,7 @@ static struct pii_match *last_of_set(const struct search *search)
 }
 
 /* Hyperscan reports every end of a match, so most calls only extend the previous match, or replace some within them. */
-static int on_custom(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+static int on_custom(unsigned index, unsigned long long begin, unsigned long long end, unsigned, void *context)
 {
 	struct search *search = context;
 	const struct pii_match match = {.begin = (uint32_t)(begin > search->text.from ? begin : search->text.from),
@@ -378,7 +378,6 @@ static int on_custom(unsigned index, unsigned long long begin, unsigned long lon
 		.pattern = (uint8_t)index};
 	struct pii_match *last;
 
-	(void)flags;
 	if (!count_report(search))
 		return 1;
 	if (match.end <= match.begin)
@@ -587,9 +586,8 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 	return 0;
 }
 
-static int stop(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+static int stop(unsigned index, unsigned long long, unsigned long long, unsigned, void *context)
 {
-	(void)begin, (void)end, (void)flags;
 	*(unsigned *)context = index;
 	return 1;
 }

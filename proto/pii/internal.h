@@ -10,8 +10,6 @@
 #include "proto/pii/escapes.h"
 #include "proto/pii/pii.h"
 
-#define COUNT_OF(table) (sizeof(table) / sizeof((table)[0]))
-
 #define QUOTES "\"'`"
 
 enum { CONTEXT_BYTES = 64, NAMED_KEY_BYTES_MIN = 16 };

@@ -1,6 +1,8 @@
 /* The name that a value is assigned to, as code, shells, YAML, JSON, XML and connection strings write it. */
 #include "proto/pii/internal.h"
 
+#include <stdcountof.h>
+
 #include <endian.h>
 
 /* Reads backwards from a value, no further than a stream keeps its context. */
@@ -141,7 +143,7 @@ static bool may_name_a_secret(const struct reader *name)
 	if (name->at - name->first < 3)
 		return false;
 	ending = htole32((uint32_t)(end[-3] | end[-2] << 8 | end[-1] << 16) | 0x202020); /* in lower case */
-	for (size_t i = 0; i < COUNT_OF(endings); i++)
+	for (size_t i = 0; i < countof(endings); i++)
 		found |= memcmp(&ending, endings[i], sizeof(ending)) == 0;
 	return found;
 }
@@ -311,7 +313,7 @@ bool pii_is_argument_of_login(const struct probe *probe, size_t begin, bool has_
 	while (is_in_argument(last(&reader)))
 		reader.at--;
 	for (struct slice word; (word = take_argument(&reader)).size;) {
-		for (size_t i = 0; i < COUNT_OF(commands); i++)
+		for (size_t i = 0; i < countof(commands); i++)
 			if (slice_equal(word, commands[i].name))
 				return commands[i].copies ? has_path : only_options && !wants_option;
 		only_options = only_options && (!wants_option || word.data[0] == '-');

@@ -1,4 +1,6 @@
 /* The deciders for numbers in groups: cards, social security numbers, phones and IBANs. */
+#include <stdcountof.h>
+
 #include "proto/pii/internal.h"
 
 enum { DIGITS_MAX = 19, GROUPS_MAX = 8, SEPARATORS_MAX = 3, PHONE_DIGITS_MIN = 7, PHONE_DIGITS_MAX = 15 };
@@ -28,7 +30,7 @@ static inline int take_separator(struct probe *probe, size_t *at)
 		++*at;
 		return c;
 	}
-	for (size_t i = 0; c >= 0x80 && i < COUNT_OF(wide); i++) {
+	for (size_t i = 0; c >= 0x80 && i < countof(wide); i++) {
 		if (peek_word(probe, *at, wide[i].written)) {
 			*at += strlen(wide[i].written);
 			return wide[i].meaning;
@@ -118,19 +120,32 @@ static bool has_issuer(const char *digits, unsigned count)
 		uint16_t first, last; /* the range of the first four digits */
 		uint8_t shortest, longest;
 	} issuers[] = {
-		{4000, 4999, 13, 13}, {4000, 4999, 16, 16}, {4000, 4999, 19, 19}, /* Visa */
-		{5100, 5599, 16, 16}, {2221, 2720, 16, 16},                       /* Mastercard */
-		{3400, 3499, 15, 15}, {3700, 3799, 15, 15},                       /* American Express */
-		{3000, 3059, 14, 16}, {3600, 3699, 14, 16}, {3800, 3999, 14, 16}, /* Diners Club */
-		{3500, 3599, 16, 16}, {2131, 2131, 15, 15}, {1800, 1800, 15, 15}, /* JCB */
-		{6000, 6099, 16, 16}, {6440, 6599, 16, 19},                       /* Discover, RuPay */
-		{6200, 6299, 16, 19}, {8100, 8171, 16, 19},                       /* UnionPay */
-		{2200, 2204, 16, 19},                                             /* Mir */
-		{5018, 5038, 12, 19}, {5600, 5899, 12, 19}, {6304, 6390, 12, 19}, {6759, 6763, 12, 19}, /* Maestro */
+		{4000, 4999, 13, 13},
+		{4000, 4999, 16, 16},
+		{4000, 4999, 19, 19}, /* Visa */
+		{5100, 5599, 16, 16},
+		{2221, 2720, 16, 16}, /* Mastercard */
+		{3400, 3499, 15, 15},
+		{3700, 3799, 15, 15}, /* American Express */
+		{3000, 3059, 14, 16},
+		{3600, 3699, 14, 16},
+		{3800, 3999, 14, 16}, /* Diners Club */
+		{3500, 3599, 16, 16},
+		{2131, 2131, 15, 15},
+		{1800, 1800, 15, 15}, /* JCB */
+		{6000, 6099, 16, 16},
+		{6440, 6599, 16, 19}, /* Discover, RuPay */
+		{6200, 6299, 16, 19},
+		{8100, 8171, 16, 19}, /* UnionPay */
+		{2200, 2204, 16, 19}, /* Mir */
+		{5018, 5038, 12, 19},
+		{5600, 5899, 12, 19},
+		{6304, 6390, 12, 19},
+		{6759, 6763, 12, 19}, /* Maestro */
 	};
 	unsigned prefix = value_of(digits, 4);
 
-	for (size_t i = 0; i < COUNT_OF(issuers); i++)
+	for (size_t i = 0; i < countof(issuers); i++)
 		if (prefix >= issuers[i].first && prefix <= issuers[i].last && count >= issuers[i].shortest &&
 			count <= issuers[i].longest)
 			return true;
@@ -217,7 +232,7 @@ static bool fits_country(const struct number *number, unsigned digit_count)
 		{500, 509, 5, 8}, {590, 599, 7, 9}, {670, 692, 5, 8}, {800, 800, 8, 8}, {850, 856, 8, 10},
 		{880, 886, 8, 10}, {960, 998, 7, 10}};
 
-	for (size_t i = 0; number->digits[0] != '0' && i < COUNT_OF(countries); i++) {
+	for (size_t i = 0; number->digits[0] != '0' && i < countof(countries); i++) {
 		unsigned code_digits = 1 + (countries[i].first > 9) + (countries[i].first > 99);
 		unsigned code = value_of(number->digits, code_digits), national = digit_count - code_digits;
 

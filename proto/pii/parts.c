@@ -2,6 +2,8 @@
  * Keys in several parts, such as ID:SECRET. After a key's name, the value runs to its closing quote or to white space,
  * and all of it is hidden if a part looks random. It ends early at another value, which is found by itself.
  */
+#include <stdcountof.h>
+
 #include "proto/pii/internal.h"
 
 /* How far the first random part may be from the name, and the next one or the value's end from a random part. */
@@ -27,7 +29,7 @@ static bool begins_reference(struct probe *probe, size_t at)
 	static const char *const prefixes[] = {"arn:", "urn:", "sha1:", "sha256:", "SHA256:", "sha512:", "md5:", "ssh-",
 		"ecdsa-", "sk-ssh-", "sk-ecdsa-"};
 
-	for (size_t i = 0; i < COUNT_OF(prefixes); i++)
+	for (size_t i = 0; i < countof(prefixes); i++)
 		if (peek_word(probe, at, prefixes[i]))
 			return true;
 	return peek_word(probe, skip(probe, at, is_in_secret, MEMBER_BYTES_MAX), "://");

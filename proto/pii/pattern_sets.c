@@ -188,11 +188,10 @@ static void *work_off(void *context)
 }
 
 /* The process does not wait for a compile, and exit() must not destroy Hyperscan's static objects during one. */
-static void end_abruptly_if_compiling(int status, void *context)
+static void end_abruptly_if_compiling(int status, void *)
 {
 	bool busy = false;
 
-	(void)context;
 	pthread_mutex_lock(&registry.lock);
 	for (unsigned i = 0; i < PATTERN_COSTS; i++)
 		busy |= registry.queues[i].has_thread;

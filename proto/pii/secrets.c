@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdcountof.h>
 
 enum { KEY_BYTES_MIN = 20, SAMPLE_BYTES = 96 };
 
@@ -73,7 +74,7 @@ static const struct maker {
 
 void pii_print_key_prefixes(struct text *expression)
 {
-	for (size_t i = 0; i < COUNT_OF(makers); i++)
+	for (size_t i = 0; i < countof(makers); i++)
 		text_append(expression, i ? "|\\Q" : "\\Q", makers[i].prefix, "\\E");
 }
 
@@ -135,7 +136,7 @@ static bool is_jwt(struct probe *probe, size_t begin)
 	static const char *const headers[] = {"eyJhbGci", "eyJ0eXAi", "eyJraWQi"}; /* {"alg", {"typ", {"kid" */
 	size_t end;
 
-	for (size_t i = 0; i < COUNT_OF(headers); i++)
+	for (size_t i = 0; i < countof(headers); i++)
 		if (peek_word(probe, begin, headers[i]))
 			return true;
 	end = skip(probe, begin, is_in_token, PII_VALUE_BYTES_MAX);
@@ -224,7 +225,7 @@ bool pii_is_expression(struct probe *probe, size_t begin, struct assignment assi
 	if (assignment.quote || assignment.of_shell)
 		return false;
 	end = skip(probe, begin, is_in_secret, HEAD_BYTES);
-	for (size_t i = 0; i < COUNT_OF(words); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		const unsigned char *word = memmem(probe->bytes + begin, end - begin, words[i], strlen(words[i]));
 		size_t rest = word ? (size_t)(word - probe->bytes) + strlen(words[i]) : 0;
 
@@ -265,7 +266,7 @@ bool pii_decide_key(struct probe *probe, size_t begin)
 		return false;
 	if (skip(probe, begin, is_in_secret, NAMED_KEY_BYTES_MIN) != begin + NAMED_KEY_BYTES_MIN)
 		return false;
-	for (size_t i = 0; i < COUNT_OF(makers); i++)
+	for (size_t i = 0; i < countof(makers); i++)
 		if (peek_word(probe, begin, makers[i].prefix) && decide_prefixed(probe, begin, &makers[i]))
 			return true;
 	return !is_in_secret(before) && decide_unprefixed(probe, begin);

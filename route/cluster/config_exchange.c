@@ -220,12 +220,11 @@ static void survey(struct config_exchange *exchange, const struct gossip *gossip
 }
 
 /* The survey cannot wait for the tick, since the node may count as caught up by then. */
-static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct config_exchange *exchange = context;
 	struct state state;
 
-	(void)before;
 	assert_on_shard(cluster_thread(exchange->cluster));
 	pthread_mutex_lock(&exchange->mutex);
 	if (read_state(record, &state))
@@ -236,11 +235,10 @@ static void on_record(void *context, const struct gossip_record *record, const s
 }
 
 /* A member that comes back may end the catch-up without a new record. */
-static void on_member_changed(void *context, const struct gossip_member *member)
+static void on_member_changed(void *context, const struct gossip_member *)
 {
 	struct config_exchange *exchange = context;
 
-	(void)member;
 	pthread_mutex_lock(&exchange->mutex);
 	if (cluster_speaks(exchange->cluster))
 		survey(exchange, exchange->cluster->gossip);

@@ -158,9 +158,8 @@ static void on_connected(struct stream *stream, int result)
 		connection->handler->connected(connection);
 }
 
-static void on_failed(struct stream *stream, int error)
+static void on_failed(struct stream *stream, int)
 {
-	(void)error;
 	stream_close(stream, true);
 }
 

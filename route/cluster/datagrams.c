@@ -47,13 +47,12 @@ struct sockaddr_storage cluster_sockaddr_of(const struct gossip_address *address
 	return to.any;
 }
 
-static void on_received(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_received(struct op *op, int result, uint32_t, struct buffer *)
 {
 	struct cluster_receive *receive = container_of(op, struct cluster_receive, datagram.op);
 	struct cluster *cluster = receive->cluster;
 	struct gossip_address from;
 
-	(void)flags, (void)buffer;
 	assert(cluster->datagram_ops > 0);
 	cluster->datagram_ops--;
 	if (result < 0 || !cluster_listens(cluster))
@@ -92,11 +91,10 @@ struct send {
 	char bytes[];
 };
 
-static void on_sent(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_sent(struct op *op, int result, uint32_t, struct buffer *)
 {
 	struct send *send = container_of(op, struct send, datagram.op);
 
-	(void)flags, (void)buffer;
 	assert(send->cluster->datagram_ops > 0);
 	send->cluster->datagram_ops--;
 	metric_add(&send->cluster->metrics.send_failures, result < 0);

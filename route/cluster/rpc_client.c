@@ -294,12 +294,11 @@ void cluster_calls_reconnect(struct cluster *cluster)
 
 /* ---- calls to this node ---- */
 
-static void on_own_reply(void *context, uint64_t number, int result, char *reply, size_t reply_bytes)
+static void on_own_reply(void *context, uint64_t, int result, char *reply, size_t reply_bytes)
 {
 	struct pending *pending = context;
 	struct cluster_call *call = pending->call;
 
-	(void)number;
 	assert(!pending->outbound);
 	if (call) {
 		call->reply = cluster_join_padded(slice_of(reply, reply_bytes), SLICE_NONE);

@@ -259,11 +259,10 @@ static void admit(struct cluster *cluster, int socket, const struct sockaddr_sto
 	open_inbound(cluster, socket, &address, from_unknown_peer);
 }
 
-static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_accepted(struct op *op, int result, uint32_t, struct buffer *)
 {
 	struct cluster *cluster = container_of(op, struct cluster, server.accepting.op);
 
-	(void)flags, (void)buffer;
 	if (result >= 0)
 		admit(cluster, result, cluster->server.accepting.peer);
 }

@@ -19,6 +19,7 @@
 #include "route/settings/text.h"
 
 #include <endian.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { STATUS_FIRST_BYTES = 16384, STATUS_MAX_BYTES = 64 << 20 };
@@ -173,7 +174,7 @@ static const char *service_name(unsigned index)
 	static const char *const names[] = {"gossip", "identity", "escrow", "cache", "kept", "objects", "query",
 		"forward", "runs", "mcp", "config", "accounts", "device_codes"};
 
-	_Static_assert(sizeof(names) / sizeof(names[0]) == CLUSTER_SERVICES, "a name for each service");
+	_Static_assert(countof(names) == CLUSTER_SERVICES, "a name for each service");
 	return names[index];
 }
 
@@ -239,7 +240,7 @@ void cluster_metrics_print(const struct cluster *cluster, struct text *text)
 	const void *base = &cluster->metrics;
 
 	print_member_metrics(cluster, text);
-	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, countof(rows));
 	for (const struct cluster_user *user = cluster->users; user < cluster->users_end; user++)
 		if (user->metrics)
 			user->metrics(user->context, text);

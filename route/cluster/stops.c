@@ -16,9 +16,8 @@ enum note { NOTE_LOST = 1, NOTE_DISMISSED = 2 };
 enum { NOTE_ID_BYTES = 1 + sizeof(uint64_t) };
 
 /* The members' views show a note before its writer is told that it has arrived. */
-static void on_record(void *cluster, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *cluster, const struct gossip_record *record, const struct gossip_record *)
 {
-	(void)before;
 	if (record->id.size == NOTE_ID_BYTES && cluster_speaks(cluster))
 		cluster_views_refresh(cluster);
 }

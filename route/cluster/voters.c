@@ -298,9 +298,8 @@ void cluster_change_voter(struct cluster *cluster, struct voter_change *change)
 
 /* ---- the majority's host, and the cluster's user ---- */
 
-static uint64_t now_ns(void *context)
+static uint64_t now_ns(void *)
 {
-	(void)context;
 	return clock_boot_ns();
 }
 

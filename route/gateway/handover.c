@@ -94,9 +94,8 @@ static bool pause_cluster(struct cluster *cluster)
 	return cluster_paused(cluster);
 }
 
-static void resume_jobs(struct gateway_shard *gs, void *context)
+static void resume_jobs(struct gateway_shard *gs, void *)
 {
-	(void)context;
 	jobs_resume(gs->calls.jobs);
 }
 
@@ -111,9 +110,8 @@ void handover_accept(struct gateway *gateway)
 	gateway_each_shard(gateway, resume_jobs, NULL);
 }
 
-static void pause_shard(struct gateway_shard *gs, void *context)
+static void pause_shard(struct gateway_shard *gs, void *)
 {
-	(void)context;
 	gateway_shard_pause(gs);
 }
 
@@ -208,9 +206,8 @@ int handover_reclaim(struct handover *handover, char *why, size_t why_bytes)
 	return rc;
 }
 
-static void retire_shard(struct gateway_shard *gs, void *context)
+static void retire_shard(struct gateway_shard *gs, void *)
 {
-	(void)context;
 	gs->webhooks.retired = true;
 	jobs_stop(gs->calls.jobs);
 }

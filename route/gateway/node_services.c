@@ -214,11 +214,10 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	return rc < 0 ? rc : open_issuers(node, why, why_bytes);
 }
 
-static bool disable(void *context, struct slice id, struct slice name)
+static bool disable(void *context, struct slice, struct slice name)
 {
 	struct node *node = context;
 
-	(void)id;
 	return deployments_set_disabled(node->gateway.deployments, name, true) == 0;
 }
 

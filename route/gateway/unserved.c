@@ -1,5 +1,7 @@
 #include "route/gateway/unserved.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/serve/request/respond.h"
@@ -15,7 +17,7 @@ static void print_methods(unsigned allowed, struct text *text)
 		{HTTP_PATCH, "PATCH"}, {HTTP_DELETE, "DELETE"}};
 	const char *separator = "";
 
-	for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (unsigned i = 0; i < countof(names); i++)
 		if (allowed & (1u << names[i].method)) {
 			text_append(text, separator, names[i].name);
 			separator = ", ";

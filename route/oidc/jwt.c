@@ -4,6 +4,7 @@
 #include "core/base64.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 /* Neither `none` nor HMAC: a public key would do as the secret of the latter (RFC 8725 section 2.1). */
 static const struct jwt_algorithm algorithms[] = {
@@ -54,7 +55,7 @@ static enum token_fault read_header(const struct json_parser *json, char *key_id
 {
 	struct slice name = jwt_member_text(json, 0, SLICE("alg")), key_id = jwt_member_text(json, 0, SLICE("kid"));
 
-	for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++)
+	for (size_t i = 0; i < countof(algorithms); i++)
 		if (slice_equal(name, slice_of_string(algorithms[i].name)))
 			jwt->algorithm = &algorithms[i];
 	if (!jwt->algorithm)

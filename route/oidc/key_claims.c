@@ -1,5 +1,7 @@
 #include "route/oidc/key_claims.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "proto/json/json.h"
@@ -25,7 +27,7 @@ static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 	const char *const always[] = {
 		"iss", "aud", "client_id", "sub", "iat", "hasgroups", issuer->user_claim, issuer->name_claim};
 
-	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
+	for (size_t i = 0; i < countof(always); i++)
 		if (leads_into(always[i], name))
 			return true;
 	for (unsigned i = 0; i < issuer->key_count; i++)
@@ -67,7 +69,7 @@ static bool is_for_client(const struct json_parser *claims, struct slice client)
 	static const char *const names[] = {"azp", "client_id", "cid", "appid"};
 	json_ref audience = json_member(claims, 0, SLICE("aud"));
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (json_member(claims, 0, slice_of_string(names[i])) != JSON_NONE)
 			return slice_equal(jwt_member_text(claims, 0, slice_of_string(names[i])), client);
 	if (json_is(claims, audience, JSON_ARRAY) && json_count(claims, audience) == 1)

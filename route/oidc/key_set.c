@@ -4,6 +4,7 @@
 #include "core/base64.h"
 #include "tls/entropy.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <wolfssl/options.h>
@@ -79,7 +80,7 @@ static bool read_point(const struct json_parser *json, json_ref jwk, struct slic
 {
 	struct slice name = jwt_member_text(json, jwk, SLICE("crv"));
 
-	for (size_t i = 0; i < sizeof(curves) / sizeof(curves[0]); i++)
+	for (size_t i = 0; i < countof(curves); i++)
 		if (slice_equal(type, slice_of_string(curves[i].type)) &&
 			slice_equal(name, slice_of_string(curves[i].name)))
 			key->curve = &curves[i];

@@ -1,5 +1,7 @@
 #include "route/oidc/person.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/text.h"
 #include "route/oidc/jwt.h"
@@ -334,7 +336,7 @@ static void read_name(const struct json_parser *json, struct person *person)
 	person->reports_name = take_name(claim_text(json, person->issuer->name_claim), person);
 	if (person->reports_name)
 		return;
-	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
+	for (size_t i = 0; i < countof(usual); i++)
 		if (take_name(claim_text(json, usual[i]), person))
 			return;
 	memcpy(person->name, person->user, sizeof(person->name));

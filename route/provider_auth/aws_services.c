@@ -180,9 +180,8 @@ char *aws_prove_identity(struct token_exchange *exchange, const char *audience)
 
 /* ---- containers ---- */
 
-static struct slice json_field(struct token_exchange *exchange, struct slice body, const char *name)
+static struct slice json_field(struct token_exchange *exchange, struct slice, const char *name)
 {
-	(void)body;
 	return slice_of_string(token_exchange_member(exchange, 0, name));
 }
 

@@ -1,6 +1,8 @@
 /* Google's Application Default Credentials (AIP-4110): a file of one of four types, or the metadata server. */
 #include "route/provider_auth/source.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/kconfig.h"
@@ -273,7 +275,7 @@ static void begin_type(struct token_exchange *exchange, json_ref file)
 	};
 	const char *type = required(exchange, file, "type");
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+	for (size_t i = 0; i < countof(types); i++) {
 		if (strcmp(type, types[i].type) == 0) {
 			types[i].begin(exchange, file);
 			return;

@@ -7,16 +7,14 @@
 
 #include <stdlib.h>
 
-static const char *variable(const struct token_exchange_host *host, const char *name)
+static const char *variable(const struct token_exchange_host *, const char *name)
 {
-	(void)host;
 	return getenv(name);
 }
 
 static int read_file(
-	const struct token_exchange_host *host, const char *path, struct config_memory *memory, struct slice *content)
+	const struct token_exchange_host *, const char *path, struct config_memory *memory, struct slice *content)
 {
-	(void)host;
 	return small_file_read(path, memory, content);
 }
 

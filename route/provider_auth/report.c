@@ -8,6 +8,7 @@
 #include "route/provider_auth/source.h"
 #include "tls/client.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { NAME_BYTES = 160 }; /* PROVIDER/CREDENTIAL */
@@ -92,7 +93,7 @@ static uint64_t sample_at(const struct token_slot *slot, uint64_t now_ns, size_t
 
 void token_metrics_print(const struct settings *settings, uint64_t now_ns, struct text *text)
 {
-	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+	for (const struct metrics_row *row = rows; row < rows + countof(rows); row++) {
 		struct walk walk = {.settings = settings};
 
 		metrics_print_head(text, row->name, row->type, row->help);

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { CODE_BYTES_MAX = 40, LIFE_MAX_S = 366 * 86400, SECONDS_DIGITS_MAX = 12 };
@@ -61,7 +62,7 @@ static bool is_bearer(const char *type)
 {
 	static const char *const others[] = {"DPoP", "PoP", "mac", "N_A"};
 
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		if (strcasecmp(type, others[i]) == 0)
 			return false;
 	return check_name(slice_of_string(type));

@@ -1,13 +1,15 @@
 /* The settings that a token exchange depends on: see token_exchange.h. */
 #include "route/provider_auth/token_exchange.h"
 
+#include <stdcountof.h>
+
 #include "route/settings/identity.h"
 
 #define OWN(member) offsetof(struct credential_settings, member)
 
 static const size_t own_texts[] = {
 	OWN(api_key_file), OWN(access_key_id), OWN(secret_access_key), OWN(session_token), OWN(region)};
-enum { OWN_TEXTS = sizeof(own_texts) / sizeof(own_texts[0]) };
+enum { OWN_TEXTS = countof(own_texts) };
 
 static const char *const scopes[SOURCE_COUNT] = {
 	[SOURCE_AZURE] = "https://cognitiveservices.azure.com/.default",

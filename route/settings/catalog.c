@@ -7,6 +7,7 @@
 #include "route/settings/tables.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -124,7 +125,7 @@ static const struct schema_field fact_fields[] = {
 		"Converse rejects images and documents in a tool's result, so they follow it."),
 };
 const struct schema catalog_fact_schema = SCHEMA(fact_fields);
-static_assert(sizeof(fact_fields) / sizeof(fact_fields[0]) <= CATALOG_FIELDS_MAX, "a match holds every field");
+static_assert(countof(fact_fields) <= CATALOG_FIELDS_MAX, "a match holds every field");
 
 /* A file, or one provider in it. The struct is read only for validation. */
 struct named_list {
@@ -272,7 +273,7 @@ bool catalog_model_allow(const struct catalog_model *facts, const struct provide
 
 		return strcmp(capability, facts->use) == 0 || (streams && strcmp(capability, "streaming") == 0);
 	}
-	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		if (strcmp(capability, others[i].name) == 0)
 			return others[i].allowed;
 	return met & chat_capability(slice_of_string(capability));

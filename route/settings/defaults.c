@@ -1,4 +1,6 @@
 /* Sorts a model's `defaults` into the fields that every dialect can express and those specific to its provider. */
+#include <stdcountof.h>
+
 #include "core/config_json.h"
 #include "core/glob.h"
 #include "core/schema_value.h"
@@ -48,7 +50,7 @@ static const char *const clients_fields[] = {"model", "messages", "input", "prom
 
 static const struct common_field *find_common(const char *name)
 {
-	for (size_t i = 0; i < sizeof(common_fields) / sizeof(common_fields[0]); i++)
+	for (size_t i = 0; i < countof(common_fields); i++)
 		if (strcmp(common_fields[i].paths[CHAT], name) == 0)
 			return &common_fields[i];
 	return NULL;
@@ -56,7 +58,7 @@ static const struct common_field *find_common(const char *name)
 
 static const struct portable_field *find_portable(const char *name)
 {
-	for (size_t i = 0; i < sizeof(portable_fields) / sizeof(portable_fields[0]); i++)
+	for (size_t i = 0; i < countof(portable_fields); i++)
 		if (strcmp(portable_fields[i].name, name) == 0)
 			return &portable_fields[i];
 	return NULL;

@@ -2,6 +2,7 @@
 
 #include "route/settings/tables.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <xxhash.h>
 
@@ -29,7 +30,7 @@ static uint64_t place_of(const struct config_entry *item, unsigned number, uint6
 	static const char *const names[] = {"id", "name", "slug", "workspace"};
 	uint64_t place = item->key ? hash_text(item->key, list_place) : list_place;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		const struct config_node *name = config_member(item->value, names[i]);
 
 		if (name)

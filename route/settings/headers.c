@@ -5,6 +5,7 @@
 #include "route/settings/text.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <strings.h>
 
 /* Who a header is sent to. */
@@ -40,7 +41,7 @@ static bool is_reserved(const char *name, unsigned towards)
 
 	for (size_t i = 0; i < size; i++)
 		lower[i] = (char)tolower((unsigned char)name[i]);
-	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+	for (size_t i = 0; i < countof(reserved); i++)
 		if ((reserved[i].towards & towards) && glob_match(reserved[i].pattern, slice_of(lower, size)))
 			return true;
 	return false;

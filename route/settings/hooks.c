@@ -6,6 +6,7 @@
 #include "route/settings/tables.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 #define SERVICE_TIMEOUT_NS (10 * NS_PER_S)
 enum { ENTITIES_MAX = 128, IDENTITY_BYTES_MAX = 16384 };
@@ -32,9 +33,7 @@ static bool check_template(struct slice text)
 }
 
 #define SERVICE_ROW(n, t, m, ...)                                                                                      \
-	{                                                                                                              \
-		.name = (n), .type = (t), MEMBER(struct hook_settings, service.m), .file_only = true, __VA_ARGS__      \
-	}
+	{.name = (n), .type = (t), MEMBER(struct hook_settings, service.m), .file_only = true, __VA_ARGS__}
 
 static const struct schema_field hook_fields[] = {
 	ROW_ENUM("kind", struct hook_settings, kind, hook_kind_names, "tollgate",
@@ -250,7 +249,7 @@ static char *identity_of(struct config_memory *memory, const struct hook_setting
 
 	text_format(&identity, "%u %u %d %d", service->threshold, service->score_milli, service->prompt_shield,
 		service->skip_system);
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < countof(texts); i++)
 		text_json_or_null(&identity, slice_of_string(texts[i]));
 	for (unsigned i = 0; i < service->entities.count; i++)
 		text_json(&identity, slice_of_string(service->entities.list[i]));

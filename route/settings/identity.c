@@ -1,6 +1,8 @@
 /* A credential's `identity`: its table, and which fields go with which source. Nothing here reads a file. */
 #include "route/settings/identity.h"
 
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/tables.h"
@@ -191,7 +193,7 @@ static void check_fields(struct settings_load *load, const struct identity_setti
 	if (identity->source == SOURCE_USER_OAUTH && identity->client_secret && !identity->client_id)
 		settings_error(
 			load, node, "client_secret", "client_secret has no effect (expected client_id beside it)");
-	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+	for (size_t i = 0; i < countof(rules); i++)
 		check_field(load, &rules[i], identity->source, node);
 	check_parameters(load, identity, config_member(node, "parameters"));
 }
@@ -257,7 +259,7 @@ static void check_aws_keys(
 	static const char *const names[] = {"access_key_id", "secret_access_key", "session_token"};
 	bool assumes = identity->role_arn && !identity->token_file && !identity->profile;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		if (!has(node, names[i]))
 			continue;
 		if (!assumes)

@@ -14,11 +14,10 @@ const char *price_update_path(const char *data_dir, char path[static PATH_MAX])
 	return path;
 }
 
-static void keep_first(void *context, unsigned line, unsigned column, const char *message)
+static void keep_first(void *context, unsigned line, unsigned, const char *message)
 {
 	char *first = context;
 
-	(void)column;
 	if (!*first && line)
 		snprintf(first, CONFIG_COMPLAINT_BYTES, "line %u: %.200s", line, message);
 	else if (!*first)

@@ -5,6 +5,7 @@
 #include "route/settings/identity.h"
 #include "route/settings/text.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { URL_BYTES_MAX = 2048, PATH_BYTES_MAX = 1024, PREFIX_BYTES_MAX = 65 /* a name and "_" */ };
@@ -169,7 +170,7 @@ static void check_kind(struct settings_load *load, struct project_settings *proj
 		[PROJECT_HTTP] = &project->route_count};
 	const char *name = project_kind_names[project->kind], *missing = NULL;
 
-	for (unsigned kind = 0; kind < sizeof(counts) / sizeof(counts[0]); kind++) {
+	for (unsigned kind = 0; kind < countof(counts); kind++) {
 		if (kind == project->kind || !*counts[kind])
 			continue;
 		*counts[kind] = 0;

@@ -7,9 +7,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-static bool check_guardrails(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
+static bool check_guardrails(const struct settings *settings, uint32_t, struct endpoint_complaint *complaint)
 {
-	(void)fields;
 	return guardrails_check_hooks(settings, &settings->guardrails, complaint);
 }
 

@@ -6,6 +6,7 @@
 #include "route/settings/tables.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 static bool check_sink_url(struct slice text)
 {
@@ -82,7 +83,7 @@ static bool is_allowed_option(const char *name)
 	static const char *const patterns[] = {"security.protocol", "sasl.mechanism*", "sasl.username", "sasl.password",
 		"ssl.ca.*", "ssl.certificate.*", "ssl.key.*", "compression.*", "client.id", "socket.keepalive.enable"};
 
-	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+	for (size_t i = 0; i < countof(patterns); i++)
 		if (glob_match(patterns[i], slice_of_string(name)))
 			return true;
 	return false;
@@ -97,7 +98,7 @@ static void check_members(struct settings_load *load, const struct config_node *
 		{"ca", "url clickhouse"}, {"table", "clickhouse"}, {"queries", "clickhouse"}, {"region", "clickhouse"},
 		{"topic", "brokers"}, {"options", "brokers"}};
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+	for (size_t i = 0; i < countof(members); i++)
 		if (!strstr(members[i].targets, target) && !config_is_null(config_member(node, members[i].name)))
 			settings_error(
 				load, node, members[i].name, "%s cannot be used with %s", members[i].name, target);

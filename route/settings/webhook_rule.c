@@ -5,6 +5,7 @@
 #include "route/settings/text.h"
 
 #include <netdb.h>
+#include <stdcountof.h>
 
 enum { NAT64_IPV4_AT = 12 };
 
@@ -42,7 +43,7 @@ bool webhook_may_reach(const struct strings *allow, const struct sockaddr_storag
 
 	if (networks_contain(allow, &ip))
 		return true;
-	for (size_t i = 0; i < sizeof(private_networks) / sizeof(private_networks[0]); i++)
+	for (size_t i = 0; i < countof(private_networks); i++)
 		if (is_in(&ip, private_networks[i]))
 			return false;
 	return is_in(&ip, "0.0.0.0/0") || is_in(&ip, "2000::/3");

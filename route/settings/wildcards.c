@@ -2,6 +2,8 @@
  * A model whose id ends in "*" becomes ordinary models while the configuration is read, one for each name that the
  * catalog or the provider lists. So a request never creates a model, and their number has the usual bound.
  */
+#include <stdcountof.h>
+
 #include "route/providers/catalog/model_names.h"
 #include "route/settings/models.h"
 #include "route/settings/text.h"
@@ -220,7 +222,7 @@ static void note_listable_names(struct expansion *expansion, const struct provid
 	char *slash = strrchr(id, '/'),
 	     *of_provider = config_alloc(memory, strlen(provider->name) + strlen(upstream) + 2, 1);
 	char *const forms[] = {id, slash ? slash + 1 : id, upstream, of_provider};
-	const unsigned form_count = sizeof(forms) / sizeof(forms[0]);
+	const unsigned form_count = countof(forms);
 
 	if (!names->list)
 		names->list = config_alloc(memory, expansion->load->settings->model_count, sizeof(forms));

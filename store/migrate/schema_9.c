@@ -71,12 +71,11 @@ static int adopt_row(struct vault_copy *copy, struct slice key, struct slice val
 	return vault_insert_if_new(copy->vault, &entry, value);
 }
 
-static int delete_if_adopted(struct vault_copy *copy, struct slice key, struct slice value)
+static int delete_if_adopted(struct vault_copy *copy, struct slice key, struct slice)
 {
 	struct vault_entry entry;
 	int rc = entry_read(copy->vault, key, &entry);
 
-	(void)value;
 	if (rc == 0)
 		kv_batch_delete(copy->from, copy->vault->batch, KV_SEALED_9, key);
 	return rc == -ENOENT ? 0 : rc;

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #include "store/search/segment.h"
@@ -118,7 +119,7 @@ static int sweep_old_rows(struct indexer *indexer, struct rows *rows)
 
 	if (!walk)
 		return -EIO;
-	for (size_t i = 0; rc == 0 && i < sizeof(old_keys) / sizeof(*old_keys); i++) {
+	for (size_t i = 0; rc == 0 && i < countof(old_keys); i++) {
 		sweep_keys(indexer, rows, walk, &old_keys[i]);
 		rc = kv_walk_error(walk);
 	}

@@ -2,6 +2,7 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -47,12 +48,8 @@ struct totals {
 typedef int total_visit(
 	void *context, enum counter_dimension of, uint32_t day, struct slice name, const struct counter *sum);
 
-static int count_total(
-	void *calls, enum counter_dimension of, uint32_t day, struct slice name, const struct counter *sum)
+static int count_total(void *calls, enum counter_dimension, uint32_t, struct slice, const struct counter *sum)
 {
-	(void)of;
-	(void)day;
-	(void)name;
 	*(uint64_t *)calls += sum->receipts;
 	return 0;
 }
@@ -139,7 +136,7 @@ static struct totals choose_totals(struct kv *kv, struct receipt_filter *filter)
 	struct receipt_filter known = {
 		.since_ns = filter->since_ns, .until_ns = filter->until_ns, .bounds = filter->bounds};
 
-	for (size_t i = 0; !totals.counted.data && i < sizeof(narrowest_first) / sizeof(narrowest_first[0]); i++) {
+	for (size_t i = 0; !totals.counted.data && i < countof(narrowest_first); i++) {
 		enum counter_dimension of = narrowest_first[i];
 		enum dimension dimension = total_names[of].second;
 

@@ -1,6 +1,7 @@
 #include "store/search/timings.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -103,7 +104,7 @@ static void print_timing(const uint32_t counts[static BUCKETS], bool with_bucket
 	}
 	text_char(json, '{');
 	json_put_u64(json, "count", count);
-	for (size_t i = 0; i < sizeof(percentiles) / sizeof(*percentiles); i++) {
+	for (size_t i = 0; i < countof(percentiles); i++) {
 		while (100 * seen < count * percentiles[i].percent)
 			seen += counts[end++];
 		json_put_u64(json, percentiles[i].name, middle_ms(end - 1));

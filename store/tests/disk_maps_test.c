@@ -18,9 +18,8 @@ enum { PIECE_COUNT = 2, FILE_BYTES = DISK_MAPS_PIECE_BYTES + 4608, LAST = FILE_B
 
 static char folder[64], paths[FILE_COUNT][128], *maps[FILE_COUNT];
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	signal(SIGXFSZ, SIG_IGN);
 	snprintf(folder, sizeof(folder), "/tmp/tollgate-maps-XXXXXX");
 	assert_non_null(mkdtemp(folder));
@@ -32,9 +31,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < FILE_COUNT; i++) {
 		disk_unmap(maps[i], FILE_BYTES);
 		assert_int_equal(disk_remove(paths[i]), 0);

@@ -10,7 +10,7 @@ static void load(void *counters, struct slice key, struct slice value)
 	assert_int_equal(counters_load(counters, key, value), 0);
 }
 
-static void a_row_of_the_release_keeps_its_cache_savings(void **state)
+static void a_row_of_the_release_keeps_its_cache_savings(void **)
 {
 	/* The total of release 0.1.1: 2 receipts, 9 spent, 3 and 4 tokens, and 7 that the cache saved. */
 	static const char row[41] = {(char)0x81, 2, [9] = 9, [17] = 3, [25] = 4, [33] = 7};
@@ -23,7 +23,6 @@ static void a_row_of_the_release_keeps_its_cache_savings(void **state)
 	struct counters *before, *after;
 	struct counter total;
 
-	(void)state;
 	assert_int_equal(counters_open(&before), 0);
 	assert_int_equal(counters_open(&after), 0);
 	load(before, slice_of("\1\0", 2), slice_of(row, sizeof(row)));
@@ -38,13 +37,12 @@ static void a_row_of_the_release_keeps_its_cache_savings(void **state)
 	counters_close(after);
 }
 
-static void sums_stay_at_the_end_of_the_range(void **state)
+static void sums_stay_at_the_end_of_the_range(void **)
 {
 	const struct savings least = {{[SAVINGS_CACHE_COST] = INT64_MIN}},
 			     most = {{[SAVINGS_CACHE_COST] = INT64_MAX, [SAVINGS_ROUTING_COST] = INT64_MAX}};
 	struct savings sum = most;
 
-	(void)state;
 	assert_true(savings_total_nusd(&least) == INT64_MAX && savings_total_nusd(&most) == INT64_MIN);
 	savings_add(&sum, &most);
 	savings_subtract(&sum, &least);

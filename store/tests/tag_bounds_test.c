@@ -166,11 +166,10 @@ static struct user_row *user_row_of(struct slice key)
 	return &user_rows[(uint8_t)key.data[0] != COUNTER_USER][number];
 }
 
-static void put_user(void *context, struct slice key, struct slice value)
+static void put_user(void *, struct slice key, struct slice value)
 {
 	struct user_row *row = user_row_of(key);
 
-	(void)context;
 	if (!row)
 		return;
 	assert_true(key.size <= sizeof(row->key) && value.size <= sizeof(row->value));
@@ -178,20 +177,18 @@ static void put_user(void *context, struct slice key, struct slice value)
 	memcpy(row->value, value.data, row->value_bytes = value.size);
 }
 
-static int fetch_user(void *context, struct slice key, struct packer *value)
+static int fetch_user(void *, struct slice key, struct packer *value)
 {
 	const struct user_row *row = user_row_of(key);
 
-	(void)context;
 	if (!row || !row->value_bytes)
 		return -ENOENT;
 	pack_bytes(value, row->value, row->value_bytes);
 	return 0;
 }
 
-static void count_user(void *count, struct slice key, struct slice value)
+static void count_user(void *count, struct slice key, struct slice)
 {
-	(void)value;
 	*(unsigned *)count += user_row_of(key) != NULL;
 }
 
@@ -235,13 +232,12 @@ static struct counters *open_over_user_rows(void)
 	return counters;
 }
 
-static void users_leave_memory_and_keep_their_sums(void **state)
+static void users_leave_memory_and_keep_their_sums(void **)
 {
 	const uint64_t tomorrow_ns = clock_wall_ns() + NS_PER_DAY; /* so that midnight changes nothing */
 	struct recents *none = recents_open(), *recents = recents_open();
 	struct counters *counters = open_over_user_rows();
 
-	(void)state;
 	assert_int_equal(counters_copy_recents(counters, none), 0);
 	call_as_users(counters, tomorrow_ns);
 	call_as_users(counters, tomorrow_ns);

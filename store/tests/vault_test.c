@@ -23,9 +23,8 @@ static uint64_t now_s, key_quota, workspace_quota, reserve_bytes;
 
 static bool is_default_quota;
 
-static void warn(void *context, const char *message, const char *detail)
+static void warn(void *, const char *, const char *)
 {
-	(void)context, (void)message, (void)detail;
 	warnings++;
 }
 
@@ -40,13 +39,12 @@ static void reopen(void)
 	assert_non_null(vault);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
 	struct disk_lock *lock;
 	struct rand rand;
 	char why[256];
 
-	(void)state;
 	rand_seed(&rand, SEED);
 	disk = sim_disk_open(&rand);
 	sim_disk_use(disk);
@@ -61,9 +59,8 @@ static int set_up(void **state)
 }
 
 /* Whatever a test did, nothing outlives its time. */
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	while (vault_expire(vault, UINT32_MAX, 100) > 0)
 		continue;
 	assert_int_equal(vault_counts(vault).rows, 0);
@@ -354,9 +351,8 @@ SPEC(rows_expire_at_once_and_are_swept_in_parts)
 	assert_int_equal(vault_expire(vault, now_s, 2), 1);
 }
 
-static bool is_weak(struct slice found, struct slice value)
+static bool is_weak(struct slice found, struct slice)
 {
-	(void)value;
 	return slice_equal(found, SLICE("weak"));
 }
 

@@ -55,12 +55,11 @@ static void gather_three_for_ever(void *context)
 	thread->room = 3;
 }
 
-static void gathered_rows_are_seen_at_once_and_never_left_behind(void **state)
+static void gathered_rows_are_seen_at_once_and_never_left_behind(void **)
 {
 	struct world world = make_world();
 	struct order puts[3], other;
 
-	(void)state;
 	open_shards(&world, 1);
 	open_store(&world, DURABILITY_PROCESS, 1);
 	for (unsigned id = 100; id < 120; id++) { /* once they gather, only the timer wakes the thread */
@@ -83,13 +82,12 @@ static void gathered_rows_are_seen_at_once_and_never_left_behind(void **state)
 	remove_tree(world.dir);
 }
 
-static void a_lost_group_fails_its_own_orders_and_delays_no_other(void **state)
+static void a_lost_group_fails_its_own_orders_and_delays_no_other(void **)
 {
 	struct world world = make_world();
 	struct order put, work, get;
 	struct rlimit limit;
 
-	(void)state;
 	signal(SIGXFSZ, SIG_IGN);
 	open_shards(&world, 1);
 	open_store(&world, DURABILITY_PROCESS, 1);

@@ -31,9 +31,8 @@ static struct conversation {
 	uint64_t next_s; /* 0: it has not begun */
 } conversations[CONVERSATION_COUNT];
 
-static void warn(void *context, const char *message, const char *detail)
+static void warn(void *, const char *, const char *)
 {
-	(void)context, (void)message, (void)detail;
 	warning_count++;
 }
 
@@ -144,15 +143,13 @@ static void play_week(uint64_t volume_bytes)
 	sim_disk_close(disk);
 }
 
-static void all_conversations_continue_on_50_gib(void **state)
+static void all_conversations_continue_on_50_gib(void **)
 {
-	(void)state;
 	play_week(UINT64_C(50) << 30);
 }
 
-static void all_conversations_continue_on_10_gib(void **state)
+static void all_conversations_continue_on_10_gib(void **)
 {
-	(void)state;
 	play_week(UINT64_C(10) << 30);
 }
 

@@ -273,9 +273,8 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 }
 
 /* The database, its mark, or what a rescue has left. */
-static int is_trace(void *context, const char *name)
+static int is_trace(void *, const char *name)
 {
-	(void)context;
 	return slice_starts_with(slice_of_string(name), SLICE("kept"));
 }
 
@@ -316,9 +315,8 @@ static bool is_readable(struct kv *kv, enum kv_family family, char *why, size_t 
 	return false;
 }
 
-static int is_vault(void *context, const char *name)
+static int is_vault(void *, const char *name)
 {
-	(void)context;
 	return strcmp(name, "kept") == 0 || strcmp(name, "kept" KV_MARK_SUFFIX) == 0;
 }
 

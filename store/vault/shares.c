@@ -15,6 +15,7 @@
 #include "core/array.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -124,13 +125,12 @@ struct loading {
 };
 
 /* An entry that cannot be decoded may be another workspace's, so it must not stop this one. */
-static int load_key(void *context, struct slice account, struct slice value)
+static int load_key(void *context, struct slice account, struct slice)
 {
 	const struct loading *loading = context;
 	struct vault_entry oldest[GROUP_ROWS_MAX];
 	int rc;
 
-	(void)value;
 	if (account.size != ACCOUNT_BYTES || account.data[0] != 1 + VAULT_KEY)
 		return 0;
 	rc = find_oldest(loading->vault, account.data, oldest);
@@ -240,7 +240,7 @@ static int choose(struct vault *vault, const struct workspace_use *use, const st
 	const struct candidates last = {ALL_ROWS, false, share_bytes};
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < sizeof(first) / sizeof(first[0]); i++)
+	for (size_t i = 0; rc == 0 && i < countof(first); i++)
 		if (bytes_among(use, &first[i]) > bytes_max / UNCONTINUED_PART)
 			rc = choose_among(vault, use, &first[i], newest, oldest);
 	return rc == 0 && use->count > 1 ? choose_among(vault, use, &last, newest, oldest) : rc;

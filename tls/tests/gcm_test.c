@@ -7,6 +7,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -98,11 +99,10 @@ static byte *random_bytes(byte *to, size_t size)
 	return to;
 }
 
-static void tls_chooses_the_library_where_it_runs(void **state)
+static void tls_chooses_the_library_where_it_runs(void **)
 {
 	Aes aes;
 
-	(void)state;
 	tls_entropy_set_up();
 	assert_int_equal(wc_AesInit(&aes, NULL, INVALID_DEVID), 0);
 	assert_int_equal(wc_AesGcmSetKey(&aes, from_hex(KEY).data, AES_128_KEY_SIZE), 0);
@@ -126,16 +126,15 @@ static void check_vector(const struct vector *vector, bool with_library)
 	assert_memory_equal(text, plain.data, plain.size);
 }
 
-static void both_give_the_published_vectors(void **state)
+static void both_give_the_published_vectors(void **)
 {
-	(void)state;
 	for (int with_library = 0; with_library < 2; with_library++)
-		for (size_t i = 0; i < sizeof(vectors) / sizeof(vectors[0]); i++)
+		for (size_t i = 0; i < countof(vectors); i++)
 			check_vector(&vectors[i], with_library);
 }
 
 /* Beyond 4,080 bytes the counter's last byte carries, which the library handles apart. */
-static void both_agree_at_every_size(void **state)
+static void both_agree_at_every_size(void **)
 {
 	byte *const plain_end = area_end(), *const text_end = area_end(), *const associated_end = area_end();
 	byte *const nonce = area_end() - NONCE_BYTES, *const tag = area_end() - TAG_BYTES;
@@ -143,7 +142,6 @@ static void both_agree_at_every_size(void **state)
 	byte padded_nonce[AES_BLOCK_SIZE] = {0}; /* wolfSSL's own routine loads a whole block */
 	Aes own, library;
 
-	(void)state;
 	random_bytes(plain_end - AREA_BYTES, AREA_BYTES);
 	for (word32 size = 0; size <= AREA_BYTES; size++) {
 		const word32 key_bytes = rand_below(&generator, 2) ? AES_128_KEY_SIZE : AES_256_KEY_SIZE;
@@ -193,11 +191,10 @@ static void expect_agreement(byte *text, const byte *plain, word32 size, const b
 }
 
 /* The memo passes a whole run as associated data, and a byte that did not count would pass a guardrail unread. */
-static void both_agree_on_associated_data_of_every_size(void **state)
+static void both_agree_on_associated_data_of_every_size(void **)
 {
 	byte *const start = random_bytes(area(AREA_BYTES), AREA_BYTES), *const text = area(AREA_BYTES);
 
-	(void)state;
 	for (word32 size = 0; size <= AREA_BYTES; size++) {
 		expect_agreement(text, start, 0, start + AREA_BYTES - size, size);
 		expect_agreement(text, start, size % 600, start, size);
@@ -205,30 +202,28 @@ static void both_agree_on_associated_data_of_every_size(void **state)
 }
 
 /* A stored value may be far longer than a record. Beyond 1 MiB the counter's second byte carries too. */
-static void both_agree_on_megabytes(void **state)
+static void both_agree_on_megabytes(void **)
 {
 	byte *const plain = random_bytes(area(LARGE_BYTES), LARGE_BYTES), *const text = area(LARGE_BYTES);
 
-	(void)state;
 	for (word32 size = (1 << 20) - 300; size < (1 << 20) + 300; size += 23)
 		expect_agreement(text, plain, size, plain, size);
 	expect_agreement(text, plain, LARGE_BYTES, plain, LARGE_BYTES);
 }
 
 /* Another version of the library may keep more hash keys. */
-static void an_expanded_key_fits_its_place(void **state)
+static void an_expanded_key_fits_its_place(void **)
 {
 	byte *const expanded = area_end() - WC_GCM_ENGINE_KEY_SIZE;
 	Aes aes;
 
-	(void)state;
 	set_key(&aes, from_hex(KEY).data, AES_128_KEY_SIZE, true);
 	aes.gcm.engine->expand(expanded, aes.gcm.engine, from_hex(KEY).data);
 	set_key(&aes, from_hex(KEY KEY).data, AES_256_KEY_SIZE, true);
 	aes.gcm.engine->expand(expanded, aes.gcm.engine, from_hex(KEY KEY).data);
 }
 
-static void a_changed_bit_releases_no_plaintext(void **state)
+static void a_changed_bit_releases_no_plaintext(void **)
 {
 	enum { TEXT_BYTES = 300 };
 	static const byte zeros[TEXT_BYTES];
@@ -237,7 +232,6 @@ static void a_changed_bit_releases_no_plaintext(void **state)
 	} sent, got;
 	Aes aes;
 
-	(void)state;
 	set_key(&aes, from_hex(KEY).data, AES_128_KEY_SIZE, true);
 	random_bytes((byte *)&sent, sizeof(sent));
 	assert_false(wc_AesGcmEncrypt(&aes, sent.text, sent.text, TEXT_BYTES, sent.nonce, NONCE_BYTES, sent.tag,

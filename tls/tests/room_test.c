@@ -18,9 +18,8 @@ static struct rand generator;
 static char plain[BODY_BYTES], body[BODY_BYTES];
 static size_t sent_bytes, body_bytes, copied_bytes;
 
-static char *end_of_body(struct tls_session *session, size_t bytes)
+static char *end_of_body(struct tls_session *, size_t bytes)
 {
-	(void)session;
 	assert_true(body_bytes + bytes < BODY_BYTES);
 	return body + body_bytes;
 }

@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
@@ -89,7 +90,7 @@ static void say_hello(struct world *w, bool only_12)
 	take_output(w, &w->here);
 }
 
-static void test_alpn_names_lie_within_their_list(void **state)
+static void test_alpn_names_lie_within_their_list(void **)
 {
 	const struct {
 		struct slice list;
@@ -103,8 +104,7 @@ static void test_alpn_names_lie_within_their_list(void **state)
 	};
 	struct world *w = world_open();
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		say_hello(w, false);
 		replace_extension(w->bytes, EXTENSION_ALPN, table[i].list);
 		assert_int_equal(feed_record(w, &w->there, w->bytes), table[i].step);
@@ -113,7 +113,7 @@ static void test_alpn_names_lie_within_their_list(void **state)
 	world_close(w);
 }
 
-static void test_key_shares_are_few_and_not_repeated(void **state)
+static void test_key_shares_are_few_and_not_repeated(void **)
 {
 	static const struct {
 		size_t added, groups;
@@ -127,8 +127,7 @@ static void test_key_shares_are_few_and_not_repeated(void **state)
 	};
 	struct world *w = world_open();
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		char shares[HELLO_BYTES] = {0}, *own;
 		size_t size;
 
@@ -192,15 +191,13 @@ static void expect_missing_key_share_is_refused(bool resumed, bool retried)
 	world_close(w);
 }
 
-static void test_a_resumed_session_needs_a_key_share(void **state)
+static void test_a_resumed_session_needs_a_key_share(void **)
 {
-	(void)state;
 	expect_missing_key_share_is_refused(true, false);
 }
 
-static void test_a_hello_after_a_retry_needs_a_key_share(void **state)
+static void test_a_hello_after_a_retry_needs_a_key_share(void **)
 {
-	(void)state;
 	expect_missing_key_share_is_refused(false, true);
 }
 
@@ -238,17 +235,15 @@ static void expect_refusal(struct world *w, const char *record, int error)
 	world_close(w);
 }
 
-static void test_a_client_signs_after_its_key_exchange(void **state)
+static void test_a_client_signs_after_its_key_exchange(void **)
 {
 	struct world *w = open_at_client_certificate();
 
-	(void)state;
 	expect_refusal(w, find_message(w, CERTIFICATE_VERIFY), OUT_OF_ORDER_E);
 }
 
-static void test_a_client_signs_with_a_digest_that_was_asked_for(void **state)
+static void test_a_client_signs_with_a_digest_that_was_asked_for(void **)
 {
-	(void)state;
 	for (char digest = 0; digest <= 2; digest++) { /* none, MD5 and SHA-1 */
 		struct world *w = open_at_client_certificate();
 		char *verify = find_message(w, CERTIFICATE_VERIFY);
@@ -260,13 +255,12 @@ static void test_a_client_signs_with_a_digest_that_was_asked_for(void **state)
 }
 
 /* The point is the base point divided by the secret, so the product is 9, which also has the unreduced form p + 9. */
-static void test_x25519_reduces_its_result(void **state)
+static void test_x25519_reduces_its_result(void **)
 {
 	static const byte point[] = "\x68\xeb\xfb\x46\xdd\xcb\xcf\x84\x2b\x51\x8f\x9e\x6f\xc9\xb8\x34"
 				    "\x40\xb5\xf8\x4c\x28\x29\x89\xa8\x8b\xf3\xc5\x6b\x96\xbf\xe5\x7a";
 	byte secret[CURVE25519_KEYSIZE], product[CURVE25519_KEYSIZE], nine[CURVE25519_KEYSIZE] = {9};
 
-	(void)state;
 	memset(secret, 0x48, sizeof(secret));
 	assert_int_equal(
 		wc_curve25519_generic(sizeof(product), product, sizeof(secret), secret, sizeof(nine), point), 0);

@@ -5,6 +5,7 @@
 #include "tools/mockllm/engines.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 enum { ANSWER_BYTES = 1024, BATCH_BYTES = 2048 };
 
@@ -85,7 +86,7 @@ static const struct mock_engine engines[] = {
 
 const struct mock_engine *mock_engine_take(struct slice *path)
 {
-	for (size_t i = 0; i < sizeof(engines) / sizeof(engines[0]); i++) {
+	for (size_t i = 0; i < countof(engines); i++) {
 		if (slice_starts_with(*path, slice_of_string(engines[i].prefix))) {
 			*path = slice_after(*path, strlen(engines[i].prefix));
 			return &engines[i];

@@ -7,6 +7,7 @@
 #include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/rules.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #define BLOCKS "messages.*.content.*"
@@ -65,7 +66,7 @@ static bool is_unknown(void *context, json_ref member)
 
 static bool check_members(struct mock_connection *c, const struct json_parser *p)
 {
-	for (const struct place *place = places; place < places + sizeof(places) / sizeof(places[0]); place++) {
+	for (const struct place *place = places; place < places + countof(places); place++) {
 		struct mock_filter filter = {is_unknown, &(struct name_check){p, place->known}};
 		json_ref member = mock_select(p, 0, slice_of_string(place->members), &filter);
 		LOCAL_TEXT(message, 256);

@@ -3,6 +3,8 @@
  * offered tools that the last message names, unless that has their results. A tool's parameter must have a type of
  * JSON Schema. With a prompt cache, the providers that cache unasked do so.
  */
+#include <stdcountof.h>
+
 #include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/select.h"
 
@@ -48,7 +50,7 @@ bool mock_obey(struct mock_connection *c, const struct json_parser *p)
 
 	if (!wishes.message.size || mock_find(p, 0, "contents.-1.parts.*.functionResponse") != JSON_NONE)
 		return true;
-	for (size_t i = 0; i < sizeof(tool_forms) / sizeof(tool_forms[0]); i++) {
+	for (size_t i = 0; i < countof(tool_forms); i++) {
 		if (mock_select(p, 0, slice_of_string(tool_forms[i].types),
 			    &(struct mock_filter){is_unknown_type, &wishes}) != JSON_NONE) {
 			mock_answer_error(c, 400, SLICE("Invalid schema for function: unknown type."), "tools", NULL);

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include <pthread.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -178,7 +179,7 @@ static bool has_image(const struct json_parser *p)
 	static const char *const places[] = {"messages.*.content.*.?type=image", "messages.*.content.*.image",
 		"messages.*.content.*.content.*.?type=image", "messages.*.content.*.toolResult.content.*.image"};
 
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+	for (size_t i = 0; i < countof(places); i++)
 		if (mock_find(p, 0, places[i]) != JSON_NONE)
 			return true;
 	return false;
@@ -191,7 +192,7 @@ static void add_messages(struct prompt *prompt, const struct mock_request *r)
 	const struct json_parser *p = prompt->p;
 	json_ref thoughts_from = mock_model_is(r, FORGETS_THOUGHTS) ? last_said(p) : 0;
 
-	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+	for (size_t i = 0; i < countof(settings); i++)
 		add_setting(prompt, mock_text(p, mock_find(p, 0, settings[i])));
 	add_setting(prompt, has_image(p) ? SLICE("images") : SLICE(""));
 	for (json_ref m = mock_find(p, 0, "messages.*"); m != JSON_NONE; m = json_next(p, m)) {
@@ -318,9 +319,9 @@ static void read_unmarked_prompt(struct prompt *prompt, const struct mock_connec
 
 	add_account(prompt, c);
 	add_setting(prompt, http_header(&c->head, SLICE("x-goog-api-key")));
-	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+	for (size_t i = 0; i < countof(settings); i++)
 		add_setting(prompt, mock_text(p, mock_find(p, 0, settings[i])));
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; i < countof(parts); i++)
 		add_blocks(prompt, mock_find(p, 0, parts[i]), true);
 }
 

@@ -2,6 +2,8 @@
  * Responses that some real server sends and no specification describes, written out. An option of the model's name
  * chooses one. In these texts ' stands for a quote and ` for an escaped quote.
  */
+#include <stdcountof.h>
+
 #include "tools/mockllm/mock.h"
 
 #define MOCK_PNG "iVBORw0KGgo="
@@ -58,17 +60,14 @@
 	",'usage':{'prompt_tokens':" #prompt ",'completion_tokens':" #completion more "}"
 #define BILLS(usage)                                                                                                   \
 	ANSWER(CHOICE("'content':'Fine.'", "'stop'"), usage),                                                          \
-	{                                                                                                              \
-		ROLE, TEXT("Fine."), DELTA("", "'stop'"), CHUNK(",'choices':[]" usage), "[DONE]"                       \
-	}
+		{ROLE, TEXT("Fine."), DELTA("", "'stop'"), CHUNK(",'choices':[]" usage), "[DONE]"}
 #define NAMED_AS(model, members) "{'id':'chatcmpl-1','created':1790000000,'model':'" model "'," members "}"
 #define ANSWERS_AS(model)                                                                                              \
 	NAMED_AS(model, "'choices':[" CHOICE("'content':'Fine.'", "'stop'") "]" COUNTS(1000, 100, "")),                \
-	{                                                                                                              \
-		NAMED_AS(model, "'choices':[{'index':0,'delta':{'role':'assistant','content':'Fine.'},'finish_reason'" \
-				":'stop'}]"),                                                                          \
-			NAMED_AS(model, "'choices':[]" COUNTS(1000, 100, "")), "[DONE]"                                \
-	}
+		{NAMED_AS(model,                                                                                       \
+			 "'choices':[{'index':0,'delta':{'role':'assistant','content':'Fine.'},'finish_reason'"        \
+			 ":'stop'}]"),                                                                                 \
+			NAMED_AS(model, "'choices':[]" COUNTS(1000, 100, "")), "[DONE]"}
 #define OF_CHOICE(index, delta, finish)                                                                                \
 	CHUNK(",'choices':[{'index':" #index ",'delta':{" delta "},'finish_reason':" finish "}]")
 #define LLAMA_COUNTS CHUNK(",'choices':[]" COUNTS(31, 4, "") ",'timings':{'cache_n':0,'prompt_n':31,'predicted_n':4}")
@@ -242,7 +241,7 @@ static const struct mock_quirk quirks[] = {
 
 const struct mock_quirk *mock_quirk_find(struct slice options)
 {
-	for (size_t i = 0; i < sizeof(quirks) / sizeof(quirks[0]); i++)
+	for (size_t i = 0; i < countof(quirks); i++)
 		if (slice_starts_with(options, slice_of_string(quirks[i].name)))
 			return &quirks[i];
 	return NULL;

@@ -2,6 +2,7 @@
 #include "tools/mockllm/rules.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum { MESSAGE_BYTES = 400, QUOTED_BYTES = 100 };
 
@@ -210,7 +211,7 @@ bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 			 mock_find(p, 0, "messages.*.tool_calls|tool_call_id") != JSON_NONE;
 
 	_Static_assert(MOCK_PATHS <= 64, "a table's APIs are bits of a word");
-	for (const struct table *table = tables; table < tables + sizeof(tables) / sizeof(tables[0]); table++) {
+	for (const struct table *table = tables; table < tables + countof(tables); table++) {
 		if (!(table->apis & UINT64_C(1) << r->path) || (table->models && !mock_model_is(r, table->models)))
 			continue;
 		if (table->of_tools && !has_tools)

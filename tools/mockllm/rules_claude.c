@@ -81,15 +81,13 @@ static bool reaches_limit(const struct mock_check *check, json_ref value)
 	       budget >= tokens;
 }
 
-static bool is_in_new_version(const struct mock_check *check, json_ref value)
+static bool is_in_new_version(const struct mock_check *check, json_ref)
 {
-	(void)value;
 	return slice_equal(http_header(&check->c->head, SLICE("anthropic-version")), SLICE("2026-10-21"));
 }
 
-static bool lacks_beta(const struct mock_check *check, json_ref value)
+static bool lacks_beta(const struct mock_check *check, json_ref)
 {
-	(void)value;
 	return !mock_messages_has_beta(check->c, check->rule->words);
 }
 
@@ -151,21 +149,18 @@ static struct marks marks_of(const struct json_parser *p)
 	return marks;
 }
 
-static bool has_too_many_marks(const struct mock_check *check, json_ref body)
+static bool has_too_many_marks(const struct mock_check *check, json_ref)
 {
-	(void)body;
 	return marks_of(check->p).count > CACHE_MARKS_MAX;
 }
 
-static bool has_long_mark_after_short(const struct mock_check *check, json_ref body)
+static bool has_long_mark_after_short(const struct mock_check *check, json_ref)
 {
-	(void)body;
 	return marks_of(check->p).has_long_after_short;
 }
 
-static bool has_any_mark(const struct mock_check *check, json_ref body)
+static bool has_any_mark(const struct mock_check *check, json_ref)
 {
-	(void)body;
 	return marks_of(check->p).count > 0;
 }
 

@@ -13,7 +13,7 @@
 	RANGE(least, most), .says = "Invalid '%b': expected a value from " #least " to " #most ", but got %v instead."
 #define AT_MOST(bytes)                                                                                                 \
 	LENGTH(bytes), .says = "Invalid '%b': string too long. Expected a string with maximum length " #bytes ".",     \
-		       .code = "string_above_max_length"
+		.code = "string_above_max_length"
 #define PATTERN                                                                                                        \
 	NAME("_-", 64),                                                                                                \
 		.says = "Invalid '%b': string does not match pattern. Expected a string that matches the pattern "     \
@@ -21,7 +21,7 @@
 		.code = "invalid_value"
 #define PROPERTIES                                                                                                     \
 	NEEDS("properties"), .says = "Invalid schema for function: In context=(), object schema missing properties.",  \
-			     .code = "invalid_function_parameters"
+		.code = "invalid_function_parameters"
 #define STRICT                                                                                                         \
 	.refuses = is_open,                                                                                            \
 	.says = "Invalid schema at '%b': 'additionalProperties' is required to be supplied and to be false, and "      \
@@ -87,9 +87,8 @@ static json_ref effort_of(const struct json_parser *p)
 	return effort != JSON_NONE ? effort : mock_find(p, 0, "reasoning.effort");
 }
 
-static bool has_other_effort(const struct mock_check *check, json_ref value)
+static bool has_other_effort(const struct mock_check *check, json_ref)
 {
-	(void)value;
 	return effort_of(check->p) != JSON_NONE && mock_not_listed(check, effort_of(check->p));
 }
 
@@ -98,9 +97,8 @@ static bool samples_while_reasoning(const struct mock_check *check, json_ref val
 	return mock_out_of_range(check, value) && has_other_effort(check, value);
 }
 
-static bool is_in_old_version(const struct mock_check *check, json_ref value)
+static bool is_in_old_version(const struct mock_check *check, json_ref)
 {
-	(void)value;
 	return slice_equal(check->c->head.query, SLICE("api-version=2024-10-21"));
 }
 

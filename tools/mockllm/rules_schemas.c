@@ -5,6 +5,7 @@
 #include "tools/mockllm/rules.h"
 
 #include <regex.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #define LOOKAROUND "\\(\\?<?[=!]"
@@ -132,7 +133,7 @@ static const char *claude_fault(struct census *census, json_ref schema, const st
 	census->unions += has(census, schema, "anyOf") || has(census, schema, "type.*");
 	for (json_ref v = mock_find(p, schema, "properties.*"); v != JSON_NONE; v = json_next(p, v))
 		census->optional += mock_find_text(p, schema, "required.*", json_key(p, v)) == JSON_NONE;
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < countof(lists); i++)
 		for (json_ref v = mock_find(p, schema, lists[i]); v != JSON_NONE && !fault; v = json_next(p, v))
 			fault = claude_fault(census, v, &self);
 	if (!fault && has(census, schema, "items"))
@@ -229,7 +230,7 @@ static const char *openai_fault(struct census *census, json_ref schema, unsigned
 	census->enum_values += count_at(census, schema, "enum");
 	if (levels > 10 || census->properties > 5000 || census->enum_values > 1000)
 		return "Invalid schema: it exceeds 10 levels of nesting, 5000 properties or 1000 enum values.";
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < countof(lists); i++)
 		for (json_ref v = mock_find(census->p, schema, lists[i]); v != JSON_NONE && !fault;
 			v = json_next(census->p, v))
 			fault = openai_fault(census, v, lists[i][0] == '$' ? 0 : levels);
@@ -256,7 +257,7 @@ const char *mock_openai_schemas_fault(const struct json_parser *p)
 		"text.format.?strict=true.schema"};
 	struct census census = {.p = p};
 
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && !census.fault; i++)
+	for (size_t i = 0; i < countof(places) && !census.fault; i++)
 		mock_select(p, 0, slice_of_string(places[i]), &(struct mock_filter){is_refused_by_openai, &census});
 	return census.fault;
 }

@@ -1,5 +1,7 @@
 #include "tools/mockllm/select.h"
 
+#include <stdcountof.h>
+
 static json_ref first_child(const struct json_parser *p, json_ref value)
 {
 	enum json_type type = json_type(p, value);
@@ -37,7 +39,7 @@ static bool walk_schema(void *context, json_ref schema)
 	struct mock_filter again = {walk_schema, walk};
 
 	walk->found = mock_select(walk->p, schema, walk->rest, walk->filter);
-	for (size_t i = 0; i < sizeof(inner) / sizeof(inner[0]) && walk->found == JSON_NONE; i++)
+	for (size_t i = 0; i < countof(inner) && walk->found == JSON_NONE; i++)
 		mock_select(walk->p, schema, slice_of_string(inner[i]), &again);
 	return walk->found != JSON_NONE;
 }

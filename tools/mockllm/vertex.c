@@ -4,6 +4,8 @@
  */
 #include "tools/mockllm/vertex.h"
 
+#include <stdcountof.h>
+
 #include "tools/mockllm/rules.h"
 
 #include <xxhash.h>
@@ -59,7 +61,7 @@ enum mock_path mock_vertex_path(struct slice path)
 
 	if (is(place.publisher, "anthropic") && is(place.model, "count-tokens") && is(place.method, "rawPredict"))
 		return MOCK_COUNT;
-	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++)
+	for (size_t i = 0; i < countof(apis); i++)
 		if (is(place.publisher, apis[i].publisher) && is(place.method, apis[i].methods))
 			return apis[i].id;
 	return MOCK_UNKNOWN;

@@ -26,11 +26,10 @@ struct side {
 	int result;
 };
 
-static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *)
 {
 	struct side *side = container_of(op, struct side, accepting.op);
 
-	(void)buffer;
 	if (!(flags & OP_MORE)) {
 		assert_int_equal(result, -ECANCELED);
 		return;
@@ -39,11 +38,10 @@ static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer
 	close(result);
 }
 
-static void on_done(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_done(struct op *op, int result, uint32_t, struct buffer *buffer)
 {
 	struct side *side = container_of(op, struct side, op);
 
-	(void)flags;
 	side->result = result;
 	side->received_bytes += buffer ? buffer->used_bytes : 0;
 	buffer_give(&buffer);
@@ -101,14 +99,13 @@ static int connect_to(int bound, int type)
 }
 
 /* Neither ring blocks on a connection that the other has taken, and each goes on alone when the other stops. */
-static void test_a_listener_is_shared_with_a_ring_on_epoll(void **state)
+static void test_a_listener_is_shared_with_a_ring_on_epoll(void **)
 {
 	struct sockaddr_storage address = loopback();
 	struct side sides[2];
 	int listeners[2] = {ring_listen(NULL, &address, CLIENTS, true)};
 	unsigned count = 0;
 
-	(void)state;
 	listeners[1] = dup(listeners[0]);
 	for (unsigned i = 0; i < 2; i++) {
 		open_side(&sides[i], i ? RING_IO_URING : masked);
@@ -132,12 +129,11 @@ static void test_a_listener_is_shared_with_a_ring_on_epoll(void **state)
 	}
 }
 
-static void test_rings_of_both_backends_wake_each_other(void **state)
+static void test_rings_of_both_backends_wake_each_other(void **)
 {
 	struct side sides[2];
 	uint64_t now_ns;
 
-	(void)state;
 	open_side(&sides[0], masked);
 	open_side(&sides[1], RING_IO_URING);
 	for (unsigned i = 0; i < 6; i++) {
@@ -149,12 +145,11 @@ static void test_rings_of_both_backends_wake_each_other(void **state)
 }
 
 /* The bytes may be the next request of a client whose last one the waker has just settled. */
-static void test_a_wake_up_goes_before_later_bytes(void **state)
+static void test_a_wake_up_goes_before_later_bytes(void **)
 {
 	struct side side;
 	int ends[2];
 
-	(void)state;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
 	open_side(&side, RING_IO_URING);
 	ring_receive(side.ring, &side.op, ends[0]);
@@ -170,14 +165,13 @@ static void test_a_wake_up_goes_before_later_bytes(void **state)
 	close(ends[1]);
 }
 
-static void on_datagram(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_datagram(struct op *, int result, uint32_t, struct buffer *)
 {
-	(void)op, (void)flags, (void)buffer;
 	assert_int_equal(result, 1);
 }
 
 /* One event stands for all datagrams that have queued up. The same descriptor number then serves the socket anew. */
-static void test_queued_datagrams_all_arrive(void **state)
+static void test_queued_datagrams_all_arrive(void **)
 {
 	struct sockaddr_storage address = loopback();
 	char byte;
@@ -185,7 +179,6 @@ static void test_queued_datagrams_all_arrive(void **state)
 	int bound = ring_bind_datagrams(NULL, &address), client = connect_to(bound, SOCK_DGRAM);
 	struct side side;
 
-	(void)state;
 	open_side(&side, masked);
 	for (unsigned round = 0; round < 2; round++) {
 		int copy = dup(bound);
@@ -205,14 +198,13 @@ static void test_queued_datagrams_all_arrive(void **state)
 }
 
 /* A read stops at TCP's urgent mark, although more bytes lie behind it. */
-static void test_bytes_behind_urgent_data_arrive(void **state)
+static void test_bytes_behind_urgent_data_arrive(void **)
 {
 	struct sockaddr_storage address = loopback();
 	int listener = ring_listen(NULL, &address, 1, false), client = connect_to(listener, SOCK_STREAM);
 	int server = accept(listener, NULL, NULL);
 	struct side side;
 
-	(void)state;
 	open_side(&side, RING_IO_URING); /* on io_uring, the kernel decides whether to read on */
 	assert_int_equal(send(client, "ab!", 3, MSG_OOB), 3);
 	assert_int_equal(send(client, "cd", 2, 0), 2);
@@ -225,7 +217,7 @@ static void test_bytes_behind_urgent_data_arrive(void **state)
 }
 
 /* A retired process relays its connections to a Unix socket, whose queue can be full for a moment. */
-static void test_a_connect_waits_for_room_in_a_unix_listener(void **state)
+static void test_a_connect_waits_for_room_in_a_unix_listener(void **)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	socklen_t bytes = sizeof(address);
@@ -233,7 +225,6 @@ static void test_a_connect_waits_for_room_in_a_unix_listener(void **state)
 	struct side side;
 	uint64_t now_ns;
 
-	(void)state;
 	assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof(sa_family_t)), 0); /* the kernel names it */
 	assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &bytes), 0);
 	assert_int_equal(listen(listener, 0), 0);

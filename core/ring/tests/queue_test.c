@@ -53,13 +53,12 @@ static void turn_until_all(const unsigned *count)
 	turn();
 }
 
-static int open_sockets(void **state)
+static int open_sockets(void **)
 {
 	const struct ring_options options = {
 		.entry_count = 2048, .buffer_count = 2048, .buffer_bytes = 64, .without = masked};
 	char why[256] = "";
 
-	(void)state;
 	world.received = world.ended = 0;
 	assert_int_equal(ring_open(&world.ring, &options, why, sizeof(why)), 0);
 	assert_int_equal(ring_enable(world.ring), 0);
@@ -76,9 +75,8 @@ static int open_sockets(void **state)
 	return 0;
 }
 
-static int close_sockets(void **state)
+static int close_sockets(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < SOCKETS; i++)
 		close(world.peers[i]);
 	turn_until_all(&world.ended);
@@ -86,9 +84,8 @@ static int close_sockets(void **state)
 	return 0;
 }
 
-static void test_an_idle_ring_has_no_queue(void **state)
+static void test_an_idle_ring_has_no_queue(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 3; i++) {
 		assert_int_equal(ring_queue_ns(world.ring, world.now_ns), 0);
 		turn();
@@ -97,11 +94,10 @@ static void test_an_idle_ring_has_no_queue(void **state)
 	}
 }
 
-static void test_the_queue_includes_what_is_left_in_the_kernel(void **state)
+static void test_the_queue_includes_what_is_left_in_the_kernel(void **)
 {
 	uint64_t queue_ns;
 
-	(void)state;
 	for (unsigned i = 0; i < SOCKETS; i++)
 		assert_int_equal(write(world.peers[i], "x", 1), 1);
 	assert_int_equal(ring_queue_ns(world.ring, world.now_ns), 0);

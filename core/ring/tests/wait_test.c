@@ -83,27 +83,23 @@ static struct timer timer;
 static struct op receive;
 static int sockets[2];
 
-static void on_timer(struct timer *expired)
+static void on_timer(struct timer *)
 {
-	(void)expired;
 	shard_post(&second, &to_second, &first);
 }
 
-static void on_first(struct letter *letter)
+static void on_first(struct letter *)
 {
-	(void)letter;
 	timer_arm(&first.timers, &timer, shard_now_ns(&first) + rand_below(&first.rand, PAUSE_US_MAX) * NS_PER_US);
 }
 
-static void on_second(struct letter *letter)
+static void on_second(struct letter *)
 {
-	(void)letter;
 	sem_post(&woken);
 }
 
-static void on_received(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+static void on_received(struct op *, int, uint32_t, struct buffer *buffer)
 {
-	(void)op, (void)result, (void)flags;
 	if (buffer)
 		buffer_give(&buffer);
 	sem_post(&woken);

@@ -1,5 +1,6 @@
 /* The clients. Each follows one order to its end, and sends every request to the node that the load balancer draws. */
 #include <assert.h>
+#include <stdcountof.h>
 
 #include "fuzz/cluster/everything/everything.h"
 #include "fuzz/sim/kinds/batch_formats.h"
@@ -406,12 +407,12 @@ static void upload(struct machine *machine)
 
 void clients_act(struct history *history)
 {
-	static void (*const menu[])(struct machine * machine) = {call, call, call, call, call, stream, stream,
+	static void (*const menu[])(struct machine *machine) = {call, call, call, call, call, stream, stream,
 		respond_in_background, upload, clients_deposit, overreach};
 	struct machine *machine = clients_pick(history);
 
 	if (machine)
-		menu[sim_between(history->world->sim, 0, sizeof(menu) / sizeof(*menu) - 1)](machine);
+		menu[sim_between(history->world->sim, 0, countof(menu) - 1)](machine);
 }
 
 bool clients_have_finished(struct world *world)

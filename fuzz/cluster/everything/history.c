@@ -49,9 +49,8 @@ static const char *const kinds[SERVED_KINDS + 1] = {
 	[SERVED_REST] = "calls for all that was left",
 };
 
-static void configure(struct machine *machine, struct bytes *yaml)
+static void configure(struct machine *, struct bytes *yaml)
 {
-	(void)machine;
 	bytes_print(yaml,
 		"workspaces: [{ id: default, users: { header: X-User, budget: { monthly_usd: %g } } },"
 		" { id: shop, auto_reload:"

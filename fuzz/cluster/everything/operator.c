@@ -3,6 +3,8 @@
  * majority survives, there are always three voters or more, and at most one node is destroyed. A cluster without
  * voters stays so, and keeps its disks and its one seed.
  */
+#include <stdcountof.h>
+
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"
 
@@ -275,12 +277,12 @@ static void move_workspace(struct machine *machine)
 
 void operator_act(struct history *history)
 {
-	static void (*const menu[])(struct machine * machine) = {
+	static void (*const menu[])(struct machine *machine) = {
 		change_voter, change_voter, leave, leave, destroy, destroy, move_workspace};
 	struct machine *machine = clients_pick(history);
 
 	if (machine)
-		menu[sim_between(history->world->sim, 0, sizeof(menu) / sizeof(*menu) - 1)](machine);
+		menu[sim_between(history->world->sim, 0, countof(menu) - 1)](machine);
 }
 
 /* The command is refused while the node still seems alive. */

@@ -1,5 +1,6 @@
 /* The provider, which bills by the rules of fuzz/sim/invoice.h, and the billing system behind the top-ups. */
 #include <assert.h>
+#include <stdcountof.h>
 
 #include "fuzz/cluster/everything/everything.h"
 #include "fuzz/sim/invoice.h"
@@ -142,7 +143,7 @@ static int64_t output_tokens(const struct order *order, struct slice request)
 	static const char *const limits[] = {"max_tokens", "max_completion_tokens", "max_output_tokens"};
 	int64_t tokens = order->tokens, limit;
 
-	for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
+	for (size_t i = 0; i < countof(limits); i++)
 		if (look_integer(look_member(request, limits[i]), &limit))
 			tokens = MIN(tokens, limit);
 	return tokens;

@@ -195,9 +195,8 @@ static void read_body(struct scenario *s, struct call *call, struct slice body)
 }
 
 /* read_body() has judged a 404, and the 400 by which a cancellation learns that the response is complete. */
-static bool explains_status(const struct scenario *s, const struct call *call)
+static bool explains_status(const struct scenario *, const struct call *call)
 {
-	(void)s;
 	return !call_is_background(call) &&
 	       (call->status == 404 || (call->status == 400 && call->kind == CALL_BACKGROUND_CANCEL));
 }

@@ -2,6 +2,7 @@
 #include "fuzz/sim/kinds/kinds.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 
 #include "core/kconfig.h"
 #include "fuzz/sim/bill.h"
@@ -130,7 +131,7 @@ struct call *kinds_add_call(struct scenario *s)
 	static const struct kind *const drawn[] = {NULL, NULL, &kind_http, &kind_http, &kind_mcp, &kind_mcp,
 		&kind_batches, &kind_batches, &kind_batches, &kind_background, &kind_background, &kind_background,
 		&kind_websocket, &kind_realtime};
-	const struct kind *kind = drawn[pick(s, 0, sizeof(drawn) / sizeof(*drawn) - 1)];
+	const struct kind *kind = drawn[pick(s, 0, countof(drawn) - 1)];
 
 	if (s->terms.focus.kind)
 		kind = s->terms.focus.kind;
@@ -289,7 +290,7 @@ bool kinds_close_is_explained(const struct scenario *s, const struct call *call,
 const struct kind *kind_serving(struct slice target)
 {
 	for (unsigned i = 0; i < OTHER_KINDS; i++)
-		for (unsigned p = 0; p < sizeof(kinds[i]->paths) / sizeof(*kinds[i]->paths); p++)
+		for (unsigned p = 0; p < countof(kinds[i]->paths); p++)
 			if (kinds[i]->paths[p] && slice_starts_with(target, slice_of_string(kinds[i]->paths[p])))
 				return kinds[i];
 	return NULL;

@@ -64,9 +64,8 @@ static struct call *add_message(struct scenario *s)
 	return book_call_add(&s->book, chance(s, ONE_IN_2) ? CALL_REALTIME_TEXT : CALL_REALTIME_SPEECH);
 }
 
-static void write_request(struct scenario *s, struct call *call, struct outgoing *request)
+static void write_request(struct scenario *, struct call *call, struct outgoing *request)
 {
-	(void)s;
 	if (call->kind == CALL_SESSION) {
 		kind_write_handshake(request, "/v1/realtime?model=sim/voice");
 	} else if (call->kind == CALL_REALTIME_TEXT) {

@@ -1,4 +1,6 @@
 /* Packets, ring keys, membership and clocks. */
+#include <stdcountof.h>
+
 #include "proto/gossip/state.h"
 #include "proto/gossip/tests/fixture.h"
 
@@ -325,7 +327,7 @@ static void releases_compare_by_their_numbers(void **)
 		{{.is.version = "0.7.0+no-region"}, false}, {{.is.version = "0.7.0 (03c2eab8)"}, false},
 		{{.is.version = "0.10.0"}, false}, {{.is.version = "1.0.0"}, false}};
 
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+	for (size_t i = 0; i < countof(table); i++)
 		assert_int_equal(gossip_is_outdated(&table[i].member), table[i].is_outdated);
 }
 

@@ -226,9 +226,8 @@ static void on_changed(void *context, const struct gossip_record *record, const 
 		core->network->changed(core, record);
 }
 
-static void on_expired(void *context, const struct gossip_record *record)
+static void on_expired(void *context, const struct gossip_record *)
 {
-	(void)record;
 	((struct core *)context)->expiries++;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -84,7 +85,7 @@ static int read_body(enum content_coding coding, struct slice body, struct slice
 /* A refusal must come early, since the work up to it is what the rule bounds. */
 static void expect(int result, struct slice plain, size_t piece_bytes, enum boundary boundary)
 {
-	for (size_t i = 0; i < sizeof(codings) / sizeof(codings[0]); i++) {
+	for (size_t i = 0; i < countof(codings); i++) {
 		struct slice body = (codings[i] == CODING_GZIP ? gzip_of : zstd_of)(plain, piece_bytes, boundary);
 		size_t plain_bytes;
 
@@ -106,9 +107,8 @@ static struct slice words(size_t bytes)
 	return slice_of(memory, bytes);
 }
 
-static void test_tiny_blocks_and_frames_are_refused(void **state)
+static void test_tiny_blocks_and_frames_are_refused(void **)
 {
-	(void)state;
 	expect(-EDQUOT, words(64 * KIB), 16, ENDS_BLOCK);
 	expect(-EDQUOT, words(64 * KIB), 16, ENDS_FRAME);
 }
@@ -126,46 +126,41 @@ static int read_empty_blocks(enum content_coding coding, unsigned count)
 	return read_body(coding, text_slice(&body), SLICE(""), &plain_bytes);
 }
 
-static void test_many_empty_blocks_are_refused(void **state)
+static void test_many_empty_blocks_are_refused(void **)
 {
-	(void)state;
-	for (size_t i = 0; i < sizeof(codings) / sizeof(codings[0]); i++) {
+	for (size_t i = 0; i < countof(codings); i++) {
 		assert_int_equal(read_empty_blocks(codings[i], 100), 0);
 		assert_int_equal(read_empty_blocks(codings[i], 2000), -EDQUOT);
 	}
 }
 
-static void test_a_flush_after_each_kib_passes(void **state)
+static void test_a_flush_after_each_kib_passes(void **)
 {
-	(void)state;
 	expect(0, words(3 * MIB), KIB, ENDS_BLOCK);
 }
 
-static void test_several_members_or_frames_pass(void **state)
+static void test_several_members_or_frames_pass(void **)
 {
-	(void)state;
 	expect(0, words(100), 16, ENDS_FRAME);
 	expect(0, words(3 * MIB), 4 * KIB, ENDS_FRAME);
 }
 
-static void test_30_mib_of_zeros_pass(void **state)
+static void test_30_mib_of_zeros_pass(void **)
 {
 	const size_t bytes = 30 * MIB;
 	char *zeros = calloc(1, bytes);
 
-	(void)state;
 	assert_non_null(zeros);
 	expect(0, slice_of(zeros, bytes), bytes, ENDS_FRAME);
 	free(zeros);
 }
 
 /* Some versions of the library take a compressed block of no bytes in a stream, but not in one call. */
-static void test_what_was_measured_decodes(void **state)
+static void test_what_was_measured_decodes(void **)
 {
 	size_t plain_bytes;
 	int err = read_body(CODING_ZSTD, SLICE("\x28\xb5\x2f\xfd\0\0\x04\0\0\x09\0\0a"), SLICE("a"), &plain_bytes);
 
-	(void)state;
 	assert_true(err == 0 || err == -EILSEQ);
 }
 

@@ -14,9 +14,8 @@ static bool says_html(const char *name, const char *value)
 	return http_has_media_type(&head, SLICE("text/html"));
 }
 
-static void test_case_and_parameters_are_ignored(void **state)
+static void test_case_and_parameters_are_ignored(void **)
 {
-	(void)state;
 	assert_true(says_html("Content-Type", "text/html"));
 	assert_true(says_html("Content-Type", "Text/HTML"));
 	assert_true(says_html("Content-Type", "text/html;charset=utf-8"));
@@ -24,9 +23,8 @@ static void test_case_and_parameters_are_ignored(void **state)
 	assert_true(says_html("Content-Type", "text/html\t; a=b"));
 }
 
-static void test_other_types_and_headers_do_not_match(void **state)
+static void test_other_types_and_headers_do_not_match(void **)
 {
-	(void)state;
 	assert_false(says_html("Content-Type", ""));
 	assert_false(says_html("Content-Type", "text/htm"));
 	assert_false(says_html("Content-Type", "text/html5"));

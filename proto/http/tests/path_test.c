@@ -3,10 +3,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
-static void test_a_path_gets_one_spelling(void **state)
+static void test_a_path_gets_one_spelling(void **)
 {
 	static const char *const cases[][2] = {{"", ""}, {"/", "/"}, {"//", "/"}, {"/a//b///", "/a/b/"},
 		{"/a/./b", "/a/b"}, {"/a/.", "/a/"}, {"/a/b/..", "/a/"}, {"/a/b/../../c", "/c"}, {"/a//../b", "/b"},
@@ -14,8 +15,7 @@ static void test_a_path_gets_one_spelling(void **state)
 		{"/a%3f%23", "/a%3F%23"}, {"/\xc3\xa4[|", "/%C3%A4%5B%7C"}, {"/100%25", "/100%25"},
 		{"/.../..a/.b", "/.../..a/.b"}, {"/a%2fb%2F.c", "/a%2Fb%2F.c"}};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		char memory[128] = "";
 		struct text normal = text_over(memory, sizeof(memory) - 1);
 
@@ -25,7 +25,7 @@ static void test_a_path_gets_one_spelling(void **state)
 	}
 }
 
-static void test_what_servers_disagree_about_is_refused(void **state)
+static void test_what_servers_disagree_about_is_refused(void **)
 {
 	static const char *const cases[][2] = {{"/..", "root"}, {"/a/../..", "root"}, {"//%2e%2e/a", "root"},
 		{"/%2fb", "slash"}, {"/a%2F", "slash"}, {"/a%2F%2fb", "slash"}, {"/a%2f..", "dot segment"},
@@ -37,8 +37,7 @@ static void test_what_servers_disagree_about_is_refused(void **state)
 		{"/%u002e", "no escape"}, {"/%252e%252e", "twice"}, {"/%25%32%65", "twice"}, {"/%c0%ae", "overlong"},
 		{"/a/..%20", "dot segment"}, {"/a/..%3f", "dot segment"}, {"/a/%20../b", "dot segment"}};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		char memory[128];
 		struct text normal = text_over(memory, sizeof(memory));
 		const char *objection = http_path_normalise(slice_of_string(cases[i][0]), &normal);
@@ -48,7 +47,7 @@ static void test_what_servers_disagree_about_is_refused(void **state)
 	}
 }
 
-static void test_patterns_match_whole_segments(void **state)
+static void test_patterns_match_whole_segments(void **)
 {
 	static const struct {
 		const char *pattern, *path;
@@ -69,24 +68,22 @@ static void test_patterns_match_whole_segments(void **state)
 		{"/a/b", "/a/b;c/d", HTTP_PATH_MAY_MATCH}, {"/a/*/c", "/a/b;/c", HTTP_PATH_MAY_MATCH},
 		{"/a/**", "/a/b;c/d", HTTP_PATH_MATCHES}};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < countof(cases); i++)
 		if (http_path_match(slice_of_string(cases[i].pattern), slice_of_string(cases[i].path)) !=
 			cases[i].match)
 			fail_msg("%s against %s", cases[i].path, cases[i].pattern);
 }
 
-static void test_a_query_cannot_override_the_method(void **state)
+static void test_a_query_cannot_override_the_method(void **)
 {
 	static const char *const refused[] = {
 		"_method=DELETE", "a=1&_METHOD=x", "a;%5fmethod=x", ".method=x", "+%20_method=x", "a=\t"};
 	static const char *const accepted[] = {
 		"", "method=x", "a=_method", "a=_method=x", "_methods=x", "a=%zz&b=../%2f"};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+	for (size_t i = 0; i < countof(refused); i++)
 		assert_non_null(http_query_objection(slice_of_string(refused[i])));
-	for (size_t i = 0; i < sizeof(accepted) / sizeof(accepted[0]); i++)
+	for (size_t i = 0; i < countof(accepted); i++)
 		assert_null(http_query_objection(slice_of_string(accepted[i])));
 }
 

@@ -59,11 +59,10 @@ static void run_threads(void *(*run)(void *user), struct race *race)
 		assert_int_equal(pthread_join(threads[i], NULL), 0);
 }
 
-static void each_address_gets_exactly_its_share(void **state)
+static void each_address_gets_exactly_its_share(void **)
 {
 	static struct race race;
 
-	(void)state;
 	race.peers = peers_open(1);
 	assert_non_null(race.peers);
 	run_threads(come_and_go, &race);

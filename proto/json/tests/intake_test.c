@@ -31,9 +31,8 @@ static void expect_once(const char *text, int repeats, const char *once)
 	assert_string_equal(copy, once);
 }
 
-static void test_repeats(void **state)
+static void test_repeats(void **)
 {
-	(void)state;
 	expect_once("{\"a\":1,\"a\":2 ,\"a\":[3],\"b\":4}", 2, "{\"a\":1 ,\"b\":4}");
 	expect_once("{\"ab\":1,\"a\\u0062\":2}", 1, "{\"ab\":1}");
 	expect_once("{\"\\u00e9\":1,\"\xc3\xa9\":2}", 1, "{\"\\u00e9\":1}");
@@ -42,12 +41,11 @@ static void test_repeats(void **state)
 	expect_once("{\"abc\":{\"abc\":1},\"abd\":[\"a\",\"a\"]}", 0, "{\"abc\":{\"abc\":1},\"abd\":[\"a\",\"a\"]}");
 }
 
-static void test_repeats_in_objects_of_every_size(void **state)
+static void test_repeats_in_objects_of_every_size(void **)
 {
 	static char members[DOCUMENT_BYTES / 2], twice[DOCUMENT_BYTES], once[DOCUMENT_BYTES];
 	int size = 0;
 
-	(void)state;
 	for (unsigned count = 0; count < 600; count++) {
 		size += snprintf(members + size, sizeof(members) - size, ",\"k%u\":0", count);
 		snprintf(twice, sizeof(twice), "{%s,\"\\u006b%u\":1}", members + 1, count / 2);
@@ -56,9 +54,8 @@ static void test_repeats_in_objects_of_every_size(void **state)
 	}
 }
 
-static void test_the_bound_of_values_is_exact(void **state)
+static void test_the_bound_of_values_is_exact(void **)
 {
-	(void)state;
 	assert_int_equal(parse("{\"a\":[],\"b\":[],\"c\":[]}", 4), 0);
 	assert_int_equal(parse("[1,2,3,4]", 4), -ERANGE);
 	assert_int_equal(parse("[[],[],[],[],[],[],[],[]]", 4), -ERANGE);

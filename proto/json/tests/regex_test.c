@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <cmocka.h>
 
@@ -16,7 +17,7 @@ static struct regex *compile(const char *pattern, struct text *why)
 	return regex_compile(slice_of_string(pattern), why);
 }
 
-static void matches_as_javascript_does(void **state)
+static void matches_as_javascript_does(void **)
 {
 	static const struct {
 		const char *pattern, *text;
@@ -53,8 +54,7 @@ static void matches_as_javascript_does(void **state)
 			"example.com", true},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct text why;
 		struct regex *regex = compile(rows[i].pattern, &why);
 		bool failed = false;
@@ -65,7 +65,7 @@ static void matches_as_javascript_does(void **state)
 	}
 }
 
-static void names_what_it_refuses(void **state)
+static void names_what_it_refuses(void **)
 {
 	static const char *const rows[][2] = {
 		{"(?=a)", LOOKAHEAD},
@@ -89,8 +89,7 @@ static void names_what_it_refuses(void **state)
 		{"a{1001}", "a repetition must count upwards, and to at most 1000 with those around it"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct text why;
 
 		if (compile(rows[i][0], &why) || !slice_equal(text_slice(&why), slice_of_string(rows[i][1])))
@@ -98,7 +97,7 @@ static void names_what_it_refuses(void **state)
 	}
 }
 
-static void a_repetition_is_wide_unless_its_start_is_fixed(void **state)
+static void a_repetition_is_wide_unless_its_start_is_fixed(void **)
 {
 	static const struct {
 		const char *pattern;
@@ -106,8 +105,7 @@ static void a_repetition_is_wide_unless_its_start_is_fixed(void **state)
 	} rows[] = {{"^a{2}.{1,900}$", false}, {".{1,900}$", true}, {"^.*a.{900}", true}, {"^a{1,2}.{900}", true},
 		{"^(a{1,30}){1,30}", true}, {"^a|.{900}", true}};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct text why;
 		struct regex *regex = compile(rows[i].pattern, &why);
 

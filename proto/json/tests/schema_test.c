@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <cmocka.h>
 #include <stdlib.h>
@@ -159,10 +160,9 @@ static bool passes(const char *document, const char *value, struct text *where, 
 	return good;
 }
 
-static void checks(void **state)
+static void checks(void **)
 {
-	(void)state;
-	for (unsigned i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
+	for (unsigned i = 0; i < countof(samples); i++) {
 		const struct sample *s = &samples[i];
 		char where_memory[64], what_memory[128];
 		struct text where = text_over(where_memory, sizeof(where_memory));
@@ -213,10 +213,9 @@ static const struct {
 		"\"$ref\" is invalid (expected one that does not lead back to itself), at #/properties/a"},
 };
 
-static void refuses(void **state)
+static void refuses(void **)
 {
-	(void)state;
-	for (unsigned i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+	for (unsigned i = 0; i < countof(refused); i++) {
 		char memory[256];
 		struct text why = text_over(memory, sizeof(memory));
 
@@ -229,7 +228,7 @@ static void refuses(void **state)
 }
 
 /* Ten alternatives at each of ten levels are more than anybody waits for. */
-static void ends(void **state)
+static void ends(void **)
 {
 	static const char schema[] =
 		"{\"$defs\":{\"x\":{\"anyOf\":[{\"items\":{\"$ref\":\"#/$defs/x\"},\"maxItems\":1,\"const\":0},"
@@ -241,7 +240,6 @@ static void ends(void **state)
 	struct text where = text_over(where_memory, sizeof(where_memory));
 	struct text what = text_over(what_memory, sizeof(what_memory));
 
-	(void)state;
 	memset(value, '[', 20);
 	value[20] = '1';
 	memset(value + 21, ']', 20);
@@ -280,13 +278,12 @@ static void expect_place(const char *schema, char *value, const char *place)
 }
 
 /* Both keywords work on a part of a large value at a time. */
-static void large_values_are_checked_whole(void **state)
+static void large_values_are_checked_whole(void **)
 {
 	static const char unique[] = "{\"uniqueItems\":true}";
 	static const char closed[] =
 		"{\"anyOf\":[{\"patternProperties\":{\"^k\":{}}}],\"unevaluatedProperties\":{\"type\":\"null\"}}";
 
-	(void)state;
 	expect_place(unique, long_value("[", "", 10000, "-1]"), NULL);
 	expect_place(unique, long_value("[", "", 10000, "0]"), "[10000]");
 	expect_place(unique, long_value("[", "", 10000, "2048]"), "[10000]");
@@ -329,9 +326,8 @@ static void expect_too_complex(char *leaf, char *value)
 	free(value);
 }
 
-static void long_lists_names_and_numbers_take_steps(void **state)
+static void long_lists_names_and_numbers_take_steps(void **)
 {
-	(void)state;
 	expect_too_complex(repeated("{\"required\":[", "\"a\",", 200, "\"a\"]}"), strdup("{\"a\":1}"));
 	expect_too_complex(repeated("{\"required\":[\"", "a", 10000, "\"]}"), repeated("{\"", "a", 10000, "\":1}"));
 	expect_too_complex(strdup("{\"properties\":{\"a\":{}}}"), repeated("{\"", "a", 10000, "\":1}"));
@@ -359,12 +355,11 @@ static enum json_verdict quick_verdict(const char *document, char *value)
 	return verdict;
 }
 
-static void a_quick_check_agrees_or_leaves_the_value_undecided(void **state)
+static void a_quick_check_agrees_or_leaves_the_value_undecided(void **)
 {
 	const char *slow = "{\"pattern\":\"[ab]*a[ab]{250}c\"}", *items = "{\"items\":{\"type\":\"number\"}}";
 
-	(void)state;
-	for (const struct sample *s = samples; s < samples + sizeof(samples) / sizeof(samples[0]); s++) {
+	for (const struct sample *s = samples; s < samples + countof(samples); s++) {
 		enum json_verdict refusal = s->where && strstr(s->what, "too complex") ? JSON_UNDECIDED : JSON_DIFFERS;
 
 		assert_int_equal(quick_verdict(s->schema, strdup(s->value)), s->where ? refusal : JSON_MATCHES);
@@ -383,25 +378,23 @@ static char *tagged_tree(const char *leaf)
 	return tree;
 }
 
-static void tags_go_before_children(void **state)
+static void tags_go_before_children(void **)
 {
 	const char *schema = "{\"$defs\":{\"b\":{\"const\":\"b\"}},\"anyOf\":["
 			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"const\":\"a\"}}},"
 			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"$ref\":\"#/$defs/b\"}}},"
 			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"enum\":[\"c\"]}}}]}";
 
-	(void)state;
 	assert_int_equal(quick_verdict(schema, tagged_tree("{\"t\":\"b\"}")), JSON_MATCHES);
 	assert_int_equal(quick_verdict(schema, tagged_tree("{\"t\":\"x\"}")), JSON_DIFFERS);
 }
 
-static void unicode_properties_count_as_memory(void **state)
+static void unicode_properties_count_as_memory(void **)
 {
 	char *pattern = repeated("{\"pattern\":\"[", "\\\\p{L}", 600, "]\"},");
 	char *schema = repeated("{\"allOf\":[", pattern, 2, "{}]}"), memory[256];
 	struct text why = text_over(memory, sizeof(memory));
 
-	(void)state;
 	assert_null(json_schema_make(slice_of_string(schema), &why));
 	assert_true(slice_contains(text_slice(&why), SLICE("may take 32 MiB")));
 	free(schema);

@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <cmocka.h>
 
@@ -15,17 +16,15 @@ enum { DOCUMENT_BYTES = 256 };
 
 static struct json_parser *first, *second;
 
-static int open_parsers(void **state)
+static int open_parsers(void **)
 {
-	(void)state;
 	first = json_parser_open(DOCUMENT_BYTES);
 	second = json_parser_open(DOCUMENT_BYTES);
 	return first && second ? 0 : -1;
 }
 
-static int close_parsers(void **state)
+static int close_parsers(void **)
 {
-	(void)state;
 	json_parser_close(first);
 	json_parser_close(second);
 	return 0;
@@ -46,7 +45,7 @@ static bool has_shape(const char *model, struct slice other)
 		second, slice_of(padded, other.size));
 }
 
-static void only_the_holes_may_differ(void **state)
+static void only_the_holes_may_differ(void **)
 {
 	static const struct {
 		const char *document;
@@ -70,23 +69,21 @@ static void only_the_holes_may_differ(void **state)
 		{"{\"n\":7,\"delta\":{\"index\":1,\"text\":\"Hi\"},\"last\":null}", false},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		if (has_shape(EVENT("7", "Hi", " "), slice_of_string(rows[i].document)) != rows[i].matches)
 			fail_msg("%s", rows[i].document);
 }
 
-static void some_documents_have_no_shape(void **state)
+static void some_documents_have_no_shape(void **)
 {
 	static const char *const rows[] = {EVENT("-1", "Hi", ""), EVENT("null", "Hi", ""),
 		EVENT("7", "Hi", ",\"last\":1"), EVENT("7", "Hi", "") " "};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		assert_false(has_shape(rows[i], slice_of_string(rows[i])));
 }
 
-static void a_damaged_document_is_read_as_the_view_reads_it(void **state)
+static void a_damaged_document_is_read_as_the_view_reads_it(void **)
 {
 	static const char model[] = EVENT("120", "Grüße \\\"\\u20ac\\n and more", "  ");
 	static const char bytes[] = "\"\\u{}[],: 019dD8ntx\t\x80\xc3\xed\xf4";
@@ -94,7 +91,6 @@ static void a_damaged_document_is_read_as_the_view_reads_it(void **state)
 	unsigned matched = 0;
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %llu\n", (unsigned long long)seed);
 	rand_seed(&rand, seed);
 	for (unsigned round = 0; round < 20000; round++) {

@@ -7,12 +7,13 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
 enum { DOCUMENT_BYTES = 16384, ROUNDS = 20000 };
 
-#define PICK(rand, list) (list)[rand_below(rand, sizeof(list) / sizeof((list)[0]))]
+#define PICK(rand, list) (list)[rand_below(rand, countof(list))]
 
 static void add_list(struct rand *rand, struct text *text)
 {
@@ -64,7 +65,7 @@ static void compare(const struct json_parser *whole, json_ref a, const struct js
 	assert_true(numbers.data ? !json_cut_numbers(&numbers, &number, 1) : b == JSON_NONE);
 }
 
-static void test_folding_changes_no_result(void **state)
+static void test_folding_changes_no_result(void **)
 {
 	static char memory[DOCUMENT_BYTES];
 	struct json_parser *whole = json_parser_open(DOCUMENT_BYTES), *folded = json_parser_open(DOCUMENT_BYTES);
@@ -72,7 +73,6 @@ static void test_folding_changes_no_result(void **state)
 	struct json_error error;
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, 1);
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		struct text text = text_over(memory, sizeof(memory));
@@ -92,11 +92,10 @@ static void test_folding_changes_no_result(void **state)
 	json_parser_close(folded);
 }
 
-static void test_growth_covers_every_escape(void **state)
+static void test_growth_covers_every_escape(void **)
 {
 	char plain[100], memory[1024];
 
-	(void)state;
 	for (int c = 0; c < 0x80; c++) {
 		struct text text = text_over(memory, sizeof(memory));
 		const struct slice bytes = slice_of(memset(plain, c, sizeof(plain)), sizeof(plain));

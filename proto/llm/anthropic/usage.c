@@ -5,6 +5,7 @@
 #include "proto/llm/openai/openai.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 
 enum { ITEMS_MAX = 256, REFUSALS_MAX = 32 };
@@ -123,7 +124,7 @@ struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, 
 			itemized = lists_more(p, m);
 		else if (slice_equal(key, SLICE("cost")))
 			has_cost = true;
-		for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
+		for (size_t i = 0; i < countof(figures); i++)
 			if (slice_equal(key, figures[i].key))
 				(void)openai_read_count(p,
 					figures[i].inner_key.data ? json_member(p, m, figures[i].inner_key) : m,
@@ -154,7 +155,7 @@ bool anthropic_is_free_refusal(const struct json_parser *p, json_ref trigger)
 
 	if (category == JSON_NONE)
 		return false;
-	return slices_contain(categories, sizeof(categories) / sizeof(categories[0]), json_string(p, category)) ||
+	return slices_contain(categories, countof(categories), json_string(p, category)) ||
 	       json_type(p, category) == JSON_NULL;
 }
 
@@ -214,7 +215,7 @@ static bool read_kind(struct slice type, enum usage_item_kind *kind)
 		{SLICE_INIT("advisor_message"), USAGE_ITEM_ADVICE},
 	};
 
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+	for (size_t i = 0; i < countof(kinds); i++) {
 		if (slice_equal(type, kinds[i].type)) {
 			*kind = kinds[i].kind;
 			return true;

@@ -1,6 +1,8 @@
 /* The betas that Bedrock takes. They are those that Claude Code 2.1.358 and LiteLLM 1.115.1 send to it. */
 #include "proto/llm/bedrock/invoke.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 
 #define BETA_SAFEGUARDS "dangerous-tool-use-2026-09-03"
@@ -56,7 +58,7 @@ static struct slice name_at_bedrock(const struct invoke_request *request, struct
 		return SLICE_NONE;
 	if (slice_starts_with(beta, SLICE("advanced-tool-use-")))
 		beta = SLICE(BETA_TOOL_SEARCH);
-	for (size_t i = 0; i < sizeof(known_betas) / sizeof(known_betas[0]); i++)
+	for (size_t i = 0; i < countof(known_betas); i++)
 		if (slice_equal(beta, known_betas[i].name) && generation_of(request->traits) >= known_betas[i].models)
 			return beta;
 	return SLICE_NONE;

@@ -1,6 +1,8 @@
 /* See files.h. */
 #include "proto/llm/chat/files.h"
 
+#include <stdcountof.h>
+
 #include "core/base64.h"
 #include "proto/llm/chat/pdf.h"
 
@@ -31,7 +33,7 @@ static enum kind kind_of_type(struct slice type)
 		{SLICE_INIT("input_audio"), RECORDING}, {SLICE_INIT("audio_url"), RECORDING},
 		{SLICE_INIT("video_url"), RECORDING}, {SLICE_INIT("image"), IMAGE}, {SLICE_INIT("input_image"), IMAGE}};
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		if (slice_equal(type, types[i].type))
 			return types[i].kind;
 	return NO_FILE;
@@ -55,15 +57,14 @@ void files_see_string(struct files *files, unsigned depth, struct slice key, str
 		SLICE_INIT("audio_url"), SLICE_INIT("video_url")};
 
 	if (depth <= 1 || depth >= FILES_DEPTH_MAX) {
-		files->has_stored_input |=
-			depth == 1 && slices_contain(stored, sizeof(stored) / sizeof(stored[0]), key);
+		files->has_stored_input |= depth == 1 && slices_contain(stored, countof(stored), key);
 	} else if (slice_equal(key, SLICE("type"))) {
 		files->kinds[depth] = (uint8_t)(depth == files->source_depth ? NO_FILE : kind_of_type(value));
 		files->has_stored_input |= slice_equal(value, SLICE("item_reference"));
 	} else if (slice_equal(key, SLICE("mimeType"))) {
 		files->kinds[depth] = (uint8_t)kind_of_media_type(value);
-	} else if (slices_contain(names, sizeof(names) / sizeof(names[0]), key) ||
-		   (is_media && slices_contain(contents, sizeof(contents) / sizeof(contents[0]), key))) {
+	} else if (slices_contain(names, countof(names), key) ||
+		   (is_media && slices_contain(contents, countof(contents), key))) {
 		files->content = value;
 		files->content_depth = depth;
 		files->content_is_media = is_media;

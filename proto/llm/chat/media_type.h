@@ -2,6 +2,8 @@
 #ifndef PROTO_LLM_CHAT_MEDIA_TYPE_H
 #define PROTO_LLM_CHAT_MEDIA_TYPE_H
 
+#include <stdcountof.h>
+
 #include "core/slice.h"
 
 /* Judges by the file name's extension. NULL data: the extension is unknown. */
@@ -19,7 +21,7 @@ static inline struct slice media_type_of_url(struct slice url)
 	};
 	struct slice name = slice_cut(&url, '?');
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		if (slice_ends_with(name, types[i].ending))
 			return types[i].type;
 	return slice_of(NULL, 0);

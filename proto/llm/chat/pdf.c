@@ -8,6 +8,7 @@
 
 #include <ctype.h>
 #include <stdalign.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #define ZLIB_CONST
@@ -22,7 +23,7 @@ enum {
 
 /* These stand in this order before the first byte of an object stream. */
 static const struct slice openings[] = {SLICE_INIT("/ObjStm"), SLICE_INIT("stream"), SLICE_INIT("\n")};
-enum { OPENING_COUNT = sizeof(openings) / sizeof(openings[0]) };
+enum { OPENING_COUNT = countof(openings) };
 
 struct census {
 	uint64_t page_count;
@@ -130,10 +131,8 @@ static void *allocate(void *context, unsigned count, unsigned size)
 	return bytes <= census->memory_bytes ? census->memory + (census->memory_bytes -= bytes) : NULL;
 }
 
-static void leave_on_stack(void *context, void *memory)
+static void leave_on_stack(void *, void *)
 {
-	(void)context;
-	(void)memory;
 }
 
 uint64_t pdf_count_pages(struct slice code)

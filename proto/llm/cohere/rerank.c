@@ -6,6 +6,7 @@
 #include "proto/llm/openai/openai.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 /* Cohere counts a document once for each 500 tokens that it has with the query. A token has at least one byte. */
@@ -29,12 +30,10 @@ static int check_subject(const struct json_parser *p, struct api_problem *proble
 	return 0;
 }
 
-int rerank_read_request(
-	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
+int rerank_read_request(const struct json_parser *p, enum api, struct api_request *request, struct api_problem *problem)
 {
 	int err = api_read_begin(p, request, problem);
 
-	(void)api;
 	if (!err)
 		err = api_read_model(p, request, problem);
 	if (!err)
@@ -61,7 +60,7 @@ struct rerank rerank_measure(const struct json_parser *p)
 		rerank.needs_v1 |= json_type(p, v) == JSON_OBJECT;
 		counted += howmany(json_raw(p, v).size + rerank.query_bytes, TOKENS_PER_DOCUMENT);
 	}
-	for (size_t i = 0; i < sizeof(of_v1) / sizeof(of_v1[0]); i++)
+	for (size_t i = 0; i < countof(of_v1); i++)
 		rerank.needs_v1 |= json_member(p, 0, of_v1[i]) != JSON_NONE;
 	rerank.least_searches = searches_for(rerank.documents);
 	rerank.most_searches = searches_for(counted);

@@ -1,6 +1,8 @@
 /* Names, ids and other single values, the same for translated and passing requests. */
 #include "proto/llm/fit/internal.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/repair/judge.h"
 
 enum { HASH_BYTES = 6, SUFFIX_BYTES = 1 + 2 * HASH_BYTES, MADE_BYTES_MAX = 64 };
@@ -198,7 +200,7 @@ struct slice fit_media_type(struct fit *fit, struct slice type)
 		{SLICE_INIT("application/pdf"), SLICE_INIT("application/pdf")},
 	};
 
-	for (size_t i = 0; type.size && i < sizeof(types) / sizeof(types[0]); i++) {
+	for (size_t i = 0; type.size && i < countof(types); i++) {
 		if (slice_equal_nocase(type, types[i].written) && !slice_equal(type, types[i].registered)) {
 			fit_note(fit, SLICE("media_type"));
 			return types[i].registered;

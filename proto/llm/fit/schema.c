@@ -5,6 +5,8 @@
  */
 #include "proto/llm/fit/internal.h"
 
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 
 enum {
@@ -245,7 +247,7 @@ static const struct keyword *keyword_of(const struct reduction *r, json_ref memb
 
 	if (places->tool_top && fit_is_refused_at_top(r->fit, name))
 		return NULL;
-	for (size_t i = 0; i < sizeof(keywords) / sizeof(keywords[0]); i++)
+	for (size_t i = 0; i < countof(keywords); i++)
 		if ((keywords[i].subsets & r->subset) && slice_equal(name, keywords[i].name))
 			return can_keep(r, &keywords[i], member, places) ? &keywords[i] : NULL;
 	return r->subset == WHOLE ? &other : NULL;

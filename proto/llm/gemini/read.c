@@ -1,9 +1,9 @@
 /* Reads a request in normal form (client.h) into the form of a chat: its tools and options. */
 #include "proto/llm/gemini/client.h"
 
-#include "proto/llm/chat/reading.h"
+#include <stdcountof.h>
 
-#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+#include "proto/llm/chat/reading.h"
 
 /* Reads the members of the object that r->field names. What has no row is dropped. */
 static int read_group(struct chat_reading *r, json_ref object, const struct chat_field *fields, size_t count)
@@ -110,7 +110,7 @@ static int read_tool_config(struct chat_reading *r, json_ref value)
 {
 	static const struct chat_field fields[] = {{.name = "functionCallingConfig"}};
 
-	return read_group(r, value, fields, COUNT(fields));
+	return read_group(r, value, fields, countof(fields));
 }
 
 /* ---- thinking ---- */
@@ -131,7 +131,7 @@ static int read_level(struct chat_reading *r, json_ref value)
 	static const struct slice efforts[] = {SLICE_INIT("minimal"), SLICE_INIT("low"), SLICE_INIT("medium"),
 		SLICE_INIT("high"), SLICE_INIT("xhigh")};
 
-	for (size_t i = 0; i < COUNT(efforts); i++) {
+	for (size_t i = 0; i < countof(efforts); i++) {
 		if (is_listed(r->p, value, efforts[i])) {
 			r->chat->effort = efforts[i];
 			return 0;
@@ -146,7 +146,7 @@ static int read_thinking(struct chat_reading *r, json_ref value)
 	static const struct chat_field fields[] = {
 		{"thinkingBudget", read_budget, 0}, {"thinkingLevel", read_level, 0}, {.name = "includeThoughts"}};
 
-	return read_group(r, value, fields, COUNT(fields));
+	return read_group(r, value, fields, countof(fields));
 }
 
 /* ---- generationConfig ---- */
@@ -235,7 +235,7 @@ static int read_options(struct chat_reading *r, json_ref value)
 		{"responseModalities", read_modalities, 0},
 		{"responseLogprobs", read_logprobs, 0},
 	};
-	int err = read_group(r, value, fields, COUNT(fields));
+	int err = read_group(r, value, fields, countof(fields));
 
 	if (r->chat->format == CHAT_FORMAT_JSON_OBJECT)
 		chat_need(r->chat, CHAT_JSON_OBJECT, SLICE("responseMimeType"));
@@ -263,7 +263,7 @@ int gemini_read_request(const struct json_parser *p, struct chat *chat, struct a
 	int err = gemini_read_contents(p, chat, problem);
 
 	if (!err)
-		err = chat_read_fields(&r, 0, fields, COUNT(fields), NULL);
+		err = chat_read_fields(&r, 0, fields, countof(fields), NULL);
 	if (!err)
 		err = read_choice(&r);
 	return chat_read_end(&r, err, SLICE("contents"));

@@ -4,6 +4,8 @@
  */
 #include "proto/llm/gemini/client.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/reading.h"
@@ -213,7 +215,7 @@ static json_ref media_of(const struct json_parser *p, json_ref part)
 	return media != JSON_NONE ? media : json_member(p, part, SLICE("fileData"));
 }
 
-static int read_result(struct reading *c, struct chat_message *message, json_ref value, json_ref result)
+static int read_result(struct reading *c, struct chat_message *message, json_ref, json_ref result)
 {
 	const struct json_parser *p = c->r.p;
 	const struct chat_part *call =
@@ -222,7 +224,6 @@ static int read_result(struct reading *c, struct chat_message *message, json_ref
 	struct chat_part *part;
 	int err;
 
-	(void)value;
 	if (!call || message->role != CHAT_USER)
 		return refuse(
 			c, SLICE("A 'functionResponse' needs the role user, and has to answer a 'functionCall' of "
@@ -288,7 +289,7 @@ static int read_part(struct reading *c, struct chat_message *message, json_ref p
 	if (json_type(p, part) != JSON_OBJECT)
 		return refuse(
 			c, SLICE("Each of a content's 'parts' has to be an object, such as {\"text\":\"Hello\"}."));
-	for (size_t i = 0; i < sizeof(part_kinds) / sizeof(part_kinds[0]); i++) {
+	for (size_t i = 0; i < countof(part_kinds); i++) {
 		json_ref value = json_member(p, part, part_kinds[i].name);
 
 		if (value != JSON_NONE)

@@ -19,12 +19,11 @@ static void close_request(const struct embeddings *request, struct text *body)
 	text_literal(body, "}}");
 }
 
-static int write_contents(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct api_problem *problem)
+static int write_contents(const struct json_parser *p, const struct embeddings *request, struct slice,
+	struct text *body, struct api_problem *)
 {
 	json_ref input = embeddings_input(p, request->first);
 
-	(void)model, (void)problem;
 	text_literal(body, "{\"requests\":[");
 	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
 		text_append(body, i ? "," : "", "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
@@ -55,14 +54,13 @@ static struct slice option_of(const struct json_parser *p, struct slice gemini_n
 	return json.data ? json : chat_member_json(p, 0, added_name);
 }
 
-static int write_instances(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct api_problem *problem)
+static int write_instances(const struct json_parser *p, const struct embeddings *request, struct slice,
+	struct text *body, struct api_problem *)
 {
 	json_ref input = embeddings_input(p, request->first);
 	struct slice task = option_of(p, SLICE("taskType"), SLICE("task_type"));
 	struct slice truncates = option_of(p, SLICE("autoTruncate"), SLICE("auto_truncate"));
 
-	(void)model, (void)problem;
 	text_literal(body, "{\"instances\":[");
 	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
 		text_append(body, i ? ",{\"content\":" : "{\"content\":", QUOTED(json_string(p, input)));

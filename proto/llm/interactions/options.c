@@ -1,4 +1,6 @@
 /* Reads a rewritten request into the form of a chat, with what the Responses API has no words for. */
+#include <stdcountof.h>
+
 #include "proto/llm/interactions/interactions.h"
 
 static int read_modalities(struct chat_reading *r, json_ref value)
@@ -21,7 +23,7 @@ static int read_request(const struct json_parser *p, struct chat *chat, struct a
 	json_ref options = json_member(p, 0, SLICE(RESPONSES_INTERACTIONS_MEMBER));
 	int err = responses_read_request(p, chat, problem);
 
-	return err ? err : chat_read_fields(&r, options, fields, sizeof(fields) / sizeof(fields[0]), NULL);
+	return err ? err : chat_read_fields(&r, options, fields, countof(fields), NULL);
 }
 
 const struct chat_dialect chat_interactions = {

@@ -1,6 +1,8 @@
 /* Writes a request to the Interactions API as one to the Responses API: all but its input. */
 #include "proto/llm/interactions/interactions.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/gemini/client.h"
 
 #define UNSUPPORTED SLICE("unsupported_feature")
@@ -66,7 +68,7 @@ static int write_choice(const struct interactions_request *r, json_ref choice)
 
 	if (!chat_given(r->p, mode))
 		return 0;
-	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+	for (size_t i = 0; i < countof(modes); i++) {
 		if (slice_equal(json_string(r->p, mode), slice_of_string(modes[i][0]))) {
 			chat_write_text(r->out, SLICE("tool_choice"), slice_of_string(modes[i][1]));
 			return 0;

@@ -1,6 +1,8 @@
 /* Writes the input of an interaction, which is a text, contents or steps, as the items of the Responses API. */
 #include "proto/llm/interactions/interactions.h"
 
+#include <stdcountof.h>
+
 #include "core/base64.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/gemini/client.h"
@@ -192,7 +194,7 @@ static write_value *writer_of(const struct json_parser *p, json_ref step)
 	} steps[] = {{"user_input", write_user_input}, {"model_output", write_model_output}, {"thought", write_thought},
 		{"function_call", write_call}, {"function_result", write_result}};
 
-	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+	for (size_t i = 0; i < countof(steps); i++)
 		if (chat_is_type(p, step, steps[i].type))
 			return steps[i].write;
 	return NULL;

@@ -1,5 +1,7 @@
 #include "proto/llm/known/side_calls.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/tools.h"
 
@@ -50,9 +52,8 @@ static void read_fallbacks(const struct side_walk *walk, struct slice field, jso
 		read_fallback(walk, field, entry);
 }
 
-static void read_compaction(const struct side_walk *walk, struct slice field, json_ref value)
+static void read_compaction(const struct side_walk *walk, struct slice field, json_ref)
 {
-	(void)value;
 	walk->visit(walk->context, &(struct side_call){.kind = SIDE_COMPACTION, .field = field});
 }
 
@@ -123,7 +124,7 @@ void side_calls_of_members(const struct side_walk *walk)
 	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value)) {
 		struct slice name = json_key(json, value);
 
-		for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+		for (size_t i = 0; i < countof(members); i++)
 			if (slice_equal(name, members[i].name) && json_type(json, value) != JSON_NULL)
 				members[i].read(walk, members[i].name, value);
 	}

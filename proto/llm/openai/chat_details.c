@@ -9,6 +9,8 @@
  */
 #include "proto/llm/openai/chat.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "proto/llm/chat/signature.h"
 
@@ -29,7 +31,7 @@ struct detail {
 
 static const struct detail_type *type_named(struct slice name)
 {
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		if (slice_equal(name, types[i].name))
 			return &types[i];
 	return NULL;
@@ -94,7 +96,7 @@ static struct slice wrap_detail(struct arena *arena, const char *provider, const
 		arena, FRAME_BYTES + d->format.size + d->id.size + d->index.size + d->encrypted.size + d->text.size);
 
 	write_owner(&signature, provider);
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		text_append(&signature, "|", words[i]);
 	text_append(&signature, " ", d->text);
 	return text_or(&signature, SLICE_NONE);

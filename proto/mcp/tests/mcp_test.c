@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include <cmocka.h>
 
-#define COUNT(array) (sizeof(array) / sizeof(*(array)))
 #define RPC "{'jsonrpc':'2.0',"
 
 enum { ARENA_BYTES = 1 << 22, DOCUMENT_BYTES = 1 << 16 };
@@ -18,18 +18,16 @@ static struct arena_pool pool;
 static struct arena arena;
 static struct json_parser *parser;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	arena_pool_init(&pool, 4);
 	arena_init(&arena, &pool, ARENA_BYTES);
 	parser = json_parser_open(DOCUMENT_BYTES);
 	return parser ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	json_parser_close(parser);
 	arena_fini(&arena);
 	arena_pool_fini(&pool);
@@ -76,7 +74,7 @@ static struct mcp_request read_request(const char *text)
 	return request;
 }
 
-static void test_bad_messages_get_their_codes(void **state)
+static void test_bad_messages_get_their_codes(void **)
 {
 	static const struct {
 		const char *text;
@@ -101,8 +99,7 @@ static void test_bad_messages_get_their_codes(void **state)
 		{RPC "'id':1,'method':'ping','params':{'_meta':{'" MCP_META "logLevel':'loud'}}}", MCP_INVALID_PARAMS},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct mcp_error error = {0};
 		struct mcp_message message;
 		struct mcp_request request;
@@ -115,14 +112,13 @@ static void test_bad_messages_get_their_codes(void **state)
 	}
 }
 
-static void test_a_request_is_written_in_either_revision(void **state)
+static void test_a_request_is_written_in_either_revision(void **)
 {
 	struct mcp_request request = read_request(
 		RPC "'id':'x','method':'tools/call','params':{'arguments':{'a' : 1},'name':'wiki_\\u0067et','_meta':{"
 		    "'progressToken':7,'" MCP_META "protocolVersion':'2026-07-28','" MCP_META "logLevel':'error',"
 		    "'" MCP_META "clientCapabilities':{'elicitation':{},'sampling':{'tools':{}},'other':{}}}}}");
 
-	(void)state;
 	parse("{}"); /* the request no longer needs its view */
 	expect(request.version, "2026-07-28");
 	request.subject = slice_after(request.subject, strlen("wiki_"));
@@ -146,17 +142,16 @@ static struct slice long_member(size_t bytes)
 	return text_slice(&member);
 }
 
-static void test_pieces_have_the_same_bytes_and_copy_nothing_long(void **state)
+static void test_pieces_have_the_same_bytes_and_copy_nothing_long(void **)
 {
 	enum { LONG_BYTES = 40000 };
 	const struct slice members[] = {SLICE(""), long_member(9), long_member(LONG_BYTES)};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(members) * COUNT(members) * 4; i++) {
+	for (size_t i = 0; i < countof(members) * countof(members) * 4; i++) {
 		const struct mcp_request request = {.method = i & 1 ? MCP_TOOLS_CALL : MCP_PING,
 			.subject = SLICE("get"),
-			.members = members[i / 4 % COUNT(members)],
-			.meta = members[i / 4 / COUNT(members)]};
+			.members = members[i / 4 % countof(members)],
+			.meta = members[i / 4 / countof(members)]};
 		enum mcp_revision revision = i & 2 ? MCP_2025_11_25 : MCP_2026_07_28;
 		struct slice whole = mcp_request_write(&arena, &request, revision, SLICE("1"));
 		const struct mcp_pieces pieces = mcp_request_pieces(&arena, &request, revision, SLICE("1"));
@@ -168,18 +163,17 @@ static void test_pieces_have_the_same_bytes_and_copy_nothing_long(void **state)
 	}
 }
 
-static void test_a_second_name_or_arguments_does_not_pass(void **state)
+static void test_a_second_name_or_arguments_does_not_pass(void **)
 {
 	struct mcp_request request =
 		read_request(RPC "'id':1,'method':'tools/call','params':{'Arguments':{'c':3},'name':'a','name':'b',"
 				 "'NAME':'c','n\\u0061me':'d','arguments':{},'arguments':{'b':2},'_META':{}}}");
 
-	(void)state;
 	expect(mcp_request_write(&arena, &request, MCP_2025_11_25, SLICE("1")),
 		RPC "'id':1,'method':'tools/call','params':{'name':'a','arguments':{}}}");
 }
 
-static void test_responses_are_rewritten_for_the_client(void **state)
+static void test_responses_are_rewritten_for_the_client(void **)
 {
 	static const struct {
 		enum mcp_method method;
@@ -205,8 +199,7 @@ static void test_responses_are_rewritten_for_the_client(void **state)
 			"'error':{'code':-32002,'message':'m'}"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		char from[256], to[256];
 		struct mcp_message response;
 
@@ -218,13 +211,12 @@ static void test_responses_are_rewritten_for_the_client(void **state)
 	}
 }
 
-static void test_an_event_has_one_line_of_data(void **state)
+static void test_an_event_has_one_line_of_data(void **)
 {
-	(void)state;
 	expect(mcp_event_write(&arena, SLICE("{\r\n}\n")), "event: message\ndata: {  } \n\n");
 }
 
-static void test_names_that_are_no_plain_ascii_are_encoded(void **state)
+static void test_names_that_are_no_plain_ascii_are_encoded(void **)
 {
 	static const char *const cases[][2] = {
 		{"get weather", "get weather"},
@@ -234,8 +226,7 @@ static void test_names_that_are_no_plain_ascii_are_encoded(void **state)
 		{"=?base64?literal?=", "=?base64?PT9iYXNlNjQ/bGl0ZXJhbD89?="},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		const struct mcp_request request = {.method = MCP_TOOLS_CALL, .subject = slice_of_string(cases[i][0])};
 		const struct mcp_message message = {.method_name = SLICE("tools/call")};
 		struct http_header headers[] = {
@@ -256,7 +247,7 @@ static void test_names_that_are_no_plain_ascii_are_encoded(void **state)
 	}
 }
 
-static void test_schemas_with_bad_marks_are_refused(void **state)
+static void test_schemas_with_bad_marks_are_refused(void **)
 {
 	static const char *const schemas[] = {
 		"{'x-mcp-header':'A','type':'string'}",
@@ -269,8 +260,7 @@ static void test_schemas_with_bad_marks_are_refused(void **state)
 		"{'anyOf':[{'properties':{'a':{'type':'string','x-mcp-header':'A'}}}]}",
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(schemas); i++) {
+	for (size_t i = 0; i < countof(schemas); i++) {
 		struct text marks = arena_text(&arena, 256);
 
 		parse(schemas[i]);
@@ -278,15 +268,14 @@ static void test_schemas_with_bad_marks_are_refused(void **state)
 	}
 }
 
-static void test_marked_arguments_become_headers(void **state)
+static void test_marked_arguments_become_headers(void **)
 {
 	struct http_header headers[] = {{SLICE("mcp-param-region"), SLICE("=?base64?ZXU=?=")},
 		{SLICE("Mcp-Param-N"), SLICE("42.0")}, {SLICE("Mcp-Param-On"), SLICE("false")}};
-	struct http_head head = {.headers = headers, .header_count = COUNT(headers)};
+	struct http_head head = {.headers = headers, .header_count = countof(headers)};
 	struct text marks = arena_text(&arena, 256);
 	struct mcp_error error;
 
-	(void)state;
 	parse("{'properties':{'region':{'type':'string','x-mcp-header':'Region'},'x-mcp-header':{'type':'string'},"
 	      "'in':{'default':{'x-mcp-header':'No'},'properties':{'':{'type':'integer','x-mcp-header':'N'}}},"
 	      "'on':{'type':'boolean','x-mcp-header':'On'},'none':{'type':'string','x-mcp-header':'None'}}}");

@@ -47,9 +47,8 @@ static unsigned long work_of(const char *unit, size_t size, size_t piece_bytes)
 	return functions_entered;
 }
 
-static void test_four_times_the_text_is_less_than_five_times_the_work(void **state)
+static void test_four_times_the_text_is_less_than_five_times_the_work(void **)
 {
-	(void)state;
 	assert_true(pii_prepare());
 	for (const char *const *unit = hard_units; *unit; unit++) {
 		assert_in_range(

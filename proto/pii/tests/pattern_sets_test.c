@@ -14,9 +14,8 @@ static struct config_memory memory;
 static atomic_uint stuck, last_serial;
 static atomic_bool released;
 
-bool patterns_build(struct patterns *patterns, const char *const *expressions, unsigned count, enum pattern_use use)
+bool patterns_build(struct patterns *patterns, const char *const *expressions, unsigned, enum pattern_use)
 {
-	(void)count, (void)use;
 	if (strstr(expressions[0], "stuck")) {
 		stuck++;
 		while (!released)
@@ -26,9 +25,8 @@ bool patterns_build(struct patterns *patterns, const char *const *expressions, u
 	return true;
 }
 
-void patterns_unbuild(struct patterns *patterns)
+void patterns_unbuild(struct patterns *)
 {
-	(void)patterns;
 }
 
 static const struct patterns *queued(const char *expression)
@@ -47,11 +45,10 @@ static uint64_t turn_of(const struct patterns *patterns)
 	return patterns->serial;
 }
 
-static void test_a_set_waits_only_for_its_like_and_a_hurried_one_goes_first(void **state)
+static void test_a_set_waits_only_for_its_like_and_a_hurried_one_goes_first(void **)
 {
 	const struct patterns *costly, *early, *late;
 
-	(void)state;
 	config_memory_init(&memory, MEMORY_BYTES);
 	costly = queued("stuck.{400}");
 	assert_int_equal(turn_of(queued("heavy.{100}")), 1);

@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
@@ -22,13 +23,12 @@ static const struct patterns *compiled_elsewhere(const struct patterns *patterns
 	return patterns;
 }
 
-static void test_equal_lists_share_a_set_while_it_is_held(void **state)
+static void test_equal_lists_share_a_set_while_it_is_held(void **)
 {
 	struct config_memory first, second;
 	const struct patterns *set;
 	uint64_t serial;
 
-	(void)state;
 	config_memory_init(&first, MEMORY_BYTES);
 	config_memory_init(&second, MEMORY_BYTES);
 	set = patterns_compile(words, 2, PATTERNS_PRESENCE, &first, &problem);
@@ -44,12 +44,11 @@ static void test_equal_lists_share_a_set_while_it_is_held(void **state)
 	config_memory_fini(&first);
 }
 
-static void test_another_thread_compiles_or_tells_why_not(void **state)
+static void test_another_thread_compiles_or_tells_why_not(void **)
 {
 	const struct patterns *good, *wrong;
 	struct config_memory memory;
 
-	(void)state;
 	config_memory_init(&memory, MEMORY_BYTES);
 	good = compiled_elsewhere(patterns_share(words, 2, PATTERNS_PRESENCE, &memory, &problem));
 	wrong = compiled_elsewhere(patterns_share(words, 3, PATTERNS_PRESENCE, &memory, &problem));
@@ -60,7 +59,7 @@ static void test_another_thread_compiles_or_tells_why_not(void **state)
 	config_memory_fini(&memory);
 }
 
-static void test_weights(void **state)
+static void test_weights(void **)
 {
 	static const struct {
 		const char *expression;
@@ -71,8 +70,7 @@ static void test_weights(void **state)
 		{"(?#([).{9}", 90}, {"(a(.{9}", 91}, {"(.{99999999999999999999}){9}", PATTERN_WEIGHT_MAX + 1}};
 	const char *list[PATTERNS_HEAVIEST_MAX + 1];
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		assert_int_equal(pattern_weight(rows[i].expression), rows[i].weight);
 	for (size_t i = 0; i <= PATTERNS_HEAVIEST_MAX; i++)
 		list[i] = ".{120}";
@@ -81,25 +79,23 @@ static void test_weights(void **state)
 	assert_int_equal(problem.index, PATTERNS_HEAVIEST_MAX);
 }
 
-static void test_boundaries(void **state)
+static void test_boundaries(void **)
 {
 	static const char *const blind[] = {"\\bécole", "café\\b", "\\b(?:word|пароль)", "[а-я]+\\b", "é+\\B"};
 	static const char *const sound[] = {"\\bword\\b", "\\bnaïve\\b", "\\\\bé", "\\b(naïve|x)\\b", "école"};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(blind) / sizeof(blind[0]); i++) {
+	for (size_t i = 0; i < countof(blind); i++) {
 		assert_true(pattern_has_blind_boundary(blind[i]));
 		assert_false(pattern_has_blind_boundary(sound[i]));
 	}
 }
 
 /* Each lies in memory of its own size, so that a sanitizer sees a read beyond it. */
-static void test_any_text_is_weighed(void **state)
+static void test_any_text_is_weighed(void **)
 {
 	static const char letters[] = "\\[]^:(){},19.bpx+QE?#\xc3\xa9";
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, SEED);
 	for (unsigned round = 0; round < 100000; round++) {
 		size_t size = rand_u64(&rand) % 12;

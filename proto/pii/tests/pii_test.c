@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <cmocka.h>
 
@@ -115,12 +116,11 @@ static void expect_in_every_form(const char *text, const char *expected)
 	}
 }
 
-static void test_precision_and_recall(void **state)
+static void test_precision_and_recall(void **)
 {
 	struct kind_score scores[PII_KIND_CUSTOM] = {0};
 	struct pii_found found;
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
 	for (const struct sample *sample = samples; sample < samples + sample_count; sample++) {
 		assert_int_equal(
@@ -135,17 +135,16 @@ static void test_precision_and_recall(void **state)
 	}
 }
 
-static void test_no_cut_and_no_escape_leaks(void **state)
+static void test_no_cut_and_no_escape_leaks(void **)
 {
 	char hidden[TEXT_BYTES];
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
 	for (size_t i = 0; i < sample_count; i++)
 		expect_in_every_form(samples[i].text, hide_whole(samples[i].text, hidden));
 }
 
-static void test_edges_and_rare_kinds(void **state)
+static void test_edges_and_rare_kinds(void **)
 {
 	static const char *const cases[][2] = {
 		{"Pay to DE89 3704 0044 0532 0130 00 or gb82west12345698765432.", "Pay to #5 or #5."},
@@ -165,9 +164,8 @@ static void test_edges_and_rare_kinds(void **state)
 		{"a<<EMAIL_12>>, but not <EMAIL_> or <H1>", "a<#8>, but not <EMAIL_> or <H1>"},
 	};
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN | 1 << PII_KIND_PLACEHOLDER};
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < countof(cases); i++)
 		expect_in_every_form(cases[i][0], cases[i][1] ? cases[i][1] : cases[i][0]);
 }
 
@@ -179,7 +177,7 @@ static void expect_cases(const char *const cases[][2], size_t count)
 		expect_in_every_form(cases[i][0], cases[i][1] ? cases[i][1] : cases[i][0]);
 }
 
-static void test_only_the_lines_of_a_private_key_are_values(void **state)
+static void test_only_the_lines_of_a_private_key_are_values(void **)
 {
 	static const char *const cases[][2] = {
 		{" 9\t" BEGIN "\n10\t" LINE "\n11\t1234\n12\t" END, " 9\t" BEGIN "\n10\t#4\n11\t#4\n12\t" END},
@@ -203,11 +201,10 @@ static void test_only_the_lines_of_a_private_key_are_values(void **state)
 		{BEGIN " a b c d e f g h i j k l m n o p " LINE},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_passwords_in_urls(void **state)
+static void test_passwords_in_urls(void **)
 {
 	static const char *const cases[][2] = {
 		{"DB=postgres://admin:" SHORT "@db:5432/app", "DB=postgres://admin:#4@db:5432/app"},
@@ -222,11 +219,10 @@ static void test_passwords_in_urls(void **state)
 			"{\"url\":\"http://host:8080\",\"by\":\"#0\"}"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_secrets_by_their_names_in_the_usual_formats(void **state)
+static void test_secrets_by_their_names_in_the_usual_formats(void **)
 {
 	static const char *const names[] = {"DB_PASSWORD", "smtpPasswd", "db.pass", "MYSQL_PWD", "CI_JOB_TOKEN",
 		"token", "botToken", "ENCRYPTION_KEY", "signing-key", "JWT_SECRET", "SECRET_KEY_BASE"};
@@ -238,10 +234,9 @@ static void test_secrets_by_their_names_in_the_usual_formats(void **state)
 		{"", " = \"\"\"", "\"\"\""}};
 	char text[256], expected[256];
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
-	for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
-		for (size_t f = 0; f < sizeof(formats) / sizeof(formats[0]); f++) {
+	for (size_t n = 0; n < countof(names); n++) {
+		for (size_t f = 0; f < countof(formats); f++) {
 			const char *const *parts = formats[f];
 
 			snprintf(text, sizeof(text), "%s%s%s" SHORT "%s", parts[0], names[n], parts[1], parts[2]);
@@ -251,7 +246,7 @@ static void test_secrets_by_their_names_in_the_usual_formats(void **state)
 	}
 }
 
-static void test_keys_that_resemble_code(void **state)
+static void test_keys_that_resemble_code(void **)
 {
 	static const char *const cases[][2] = {
 		{"apikey: sb_secret_" RANDOM, "apikey: #4"},
@@ -259,11 +254,10 @@ static void test_keys_that_resemble_code(void **state)
 		{"Authorization: Bearer live_token_" RANDOM " is sent", "Authorization: Bearer #4 is sent"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_a_key_in_parts_is_hidden_whole(void **state)
+static void test_a_key_in_parts_is_hidden_whole(void **)
 {
 	static const char *const values[] = {"1234567890:" RANDOM, "base64:" RANDOM "=", "42|" RANDOM, SHORT ":" RANDOM,
 		RANDOM ":tulip", "AKIA2E0A8F3B244C9986:" RANDOM, "sk-" RANDOM "|" SHORT, "ann@example.org:" RANDOM,
@@ -274,10 +268,9 @@ static void test_a_key_in_parts_is_hidden_whole(void **state)
 		{"GET /a?token=", "&b=1"}, {"Authorization: Bearer ", ". Why?"}, {"f(token=", ").go()"}};
 	char text[512], expected[256];
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
-	for (size_t v = 0; v < sizeof(values) / sizeof(values[0]); v++) {
-		for (size_t f = 0; f < sizeof(formats) / sizeof(formats[0]); f++) {
+	for (size_t v = 0; v < countof(values); v++) {
+		for (size_t f = 0; f < countof(formats); f++) {
 			snprintf(text, sizeof(text), "%s%s%s", formats[f][0], values[v], formats[f][1]);
 			snprintf(expected, sizeof(expected), "%s#4%s", formats[f][0], formats[f][1]);
 			expect_in_every_form(text, expected);
@@ -285,7 +278,7 @@ static void test_a_key_in_parts_is_hidden_whole(void **state)
 	}
 }
 
-static void test_a_key_in_parts_ends_where_something_else_begins(void **state)
+static void test_a_key_in_parts_ends_where_something_else_begins(void **)
 {
 	static const char *const cases[][2] = {
 		{"{\"token\":\"" RANDOM " (prod)\"}", "{\"token\":\"#4\"}"},
@@ -302,11 +295,10 @@ static void test_a_key_in_parts_ends_where_something_else_begins(void **state)
 		{"https://x-access-token:" RANDOM "@example.com/a.git", "https://x-access-token:#4@example.com/a.git"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_references_are_no_keys_in_parts(void **state)
+static void test_references_are_no_keys_in_parts(void **)
 {
 	static const char *const cases[][2] = {
 		{"key: https://host/" UUID " api_key: https://host/" UUID},
@@ -318,11 +310,10 @@ static void test_references_are_no_keys_in_parts(void **state)
 		{"secret: crypto::X25519SharedSecretV2Bytes, private_key: None|ed25519.Ed25519PrivateKey"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_the_middle_of_a_number_needs_a_word_to_be_a_card(void **state)
+static void test_the_middle_of_a_number_needs_a_word_to_be_a_card(void **)
 {
 	static const char *const cases[][2] = {
 		{"Parcel 9400 5018 0000 0009 1234"},
@@ -335,11 +326,10 @@ static void test_the_middle_of_a_number_needs_a_word_to_be_a_card(void **state)
 		{"Paid 2500 3782 822463 10005 1228", "Paid 2500 #3 1228"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_passwords_need_not_be_random(void **state)
+static void test_passwords_need_not_be_random(void **)
 {
 	static const char *const cases[][2] = {
 		{"PGPASSWORD=tulipfield psql -h db", "PGPASSWORD=#4 psql -h db"},
@@ -351,21 +341,19 @@ static void test_passwords_need_not_be_random(void **state)
 		{"SECRET_KEY = 'django-insecure-k3$x!9q(z7@w2#v8^m1&b5*n'", "SECRET_KEY = '#4'"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_a_quote_counts_in_json_within_json(void **state)
+static void test_a_quote_counts_in_json_within_json(void **)
 {
 	static const char text[] = "PASS=\\\\\\\"hunter22\\\\\\\"", expected[] = "PASS=\\\\\\\"#4\\\\\\\"";
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
 	expect_in_pieces(text, TEXT_BYTES, TEXT_BYTES, expected);
 	expect_in_pieces(text, 1, 1, expected);
 }
 
-static void test_code_has_no_secrets(void **state)
+static void test_code_has_no_secrets(void **)
 {
 	static const char *const cases[][2] = {
 		{"def sign(private_key: ed25519.Ed25519PrivateKey, secret: X25519SharedSecretV2Bytes):"},
@@ -382,11 +370,10 @@ static void test_code_has_no_secrets(void **state)
 		{"nextPageToken=" RANDOM " continuation_token: " RANDOM " monkey=" RANDOM},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_code_has_no_addresses(void **state)
+static void test_code_has_no_addresses(void **)
 {
 	static const char *const cases[][2] = {
 		{"this@Outer.items.size, super@Base.go, return@forEach.also"},
@@ -401,11 +388,10 @@ static void test_code_has_no_addresses(void **state)
 		{"return@example.com, li@163.com and ann@example.org(Ann)", "#0, #0 and #0(Ann)"},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_phones_by_form_field_and_column(void **state)
+static void test_phones_by_form_field_and_column(void **)
 {
 	static const char *const cases[][2] = {
 		{"Ann Example\nSales\n(415) 555-0132 or 415.555.0133", "Ann Example\nSales\n#1 or #1"},
@@ -424,18 +410,16 @@ static void test_phones_by_form_field_and_column(void **state)
 		{"x = f(id, phone, total)\n" ROW(", ", "4155550132")},
 	};
 
-	(void)state;
-	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+	expect_cases(cases, countof(cases));
 }
 
-static void test_custom_patterns(void **state)
+static void test_custom_patterns(void **)
 {
 	static const char *const expressions[] = {"\\bE\\d{4}\\b", "org now", "x+"};
 	char text[TEXT_BYTES] = "E1234 E12345 ann@example.org now, ";
 	struct pattern_problem problem;
 	struct config_memory memory;
 
-	(void)state;
 	config_memory_init(&memory, SIZE_MAX);
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS, .custom_count = 1};
 	rules.custom[0] = patterns_compile(expressions, 2, PATTERNS_SPANS, &memory, &problem);
@@ -468,15 +452,14 @@ static size_t held_bytes_p99(size_t value_bytes_max)
 	return bytes;
 }
 
-static void test_little_is_held_back(void **state)
+static void test_little_is_held_back(void **)
 {
-	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
 	assert_in_range(held_bytes_p99(63), 1, 63);
 	assert_in_range(held_bytes_p99(TEXT_BYTES), 1, 63);
 }
 
-static void test_a_long_key_is_not_held(void **state)
+static void test_a_long_key_is_not_held(void **)
 {
 	static const char *const cases[][2] = {
 		{"sk-" LONG ".a sk-" LONG, "#4.a #4"},
@@ -488,9 +471,8 @@ static void test_a_long_key_is_not_held(void **state)
 		{BEGIN "\n" LONG "\nAsk ann@example.org", BEGIN "\n#4\nAsk #0"},
 	};
 
-	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		expect_in_every_form(cases[i][0], cases[i][1]);
 		memset(pieces_holding, 0, sizeof(pieces_holding));
 		expect_in_pieces(cases[i][0], 1, 1, cases[i][1]);
@@ -498,9 +480,8 @@ static void test_a_long_key_is_not_held(void **state)
 	}
 }
 
-static void test_a_key_with_a_doubtful_head_is_found(void **state)
+static void test_a_key_with_a_doubtful_head_is_found(void **)
 {
-	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
 	expect_in_every_form("xoxp-"
 			     "1234567890123456-1234567890123456-1234567890123456-" LONG "!",
@@ -510,7 +491,7 @@ static void test_a_key_with_a_doubtful_head_is_found(void **state)
 }
 
 /* In a stream the deciders run at every word. */
-static void test_proposals_miss_nothing_among_numbers(void **state)
+static void test_proposals_miss_nothing_among_numbers(void **)
 {
 	enum { ROUNDS = 20000, PIECES = 24 };
 	static const char *const pieces[] = {" ", " ", "-", ".", ",", ":", "(", ")", "+", "/", "\n", "x", "\u00a0",
@@ -521,13 +502,12 @@ static void test_proposals_miss_nothing_among_numbers(void **state)
 	char text[TEXT_BYTES], proposed[TEXT_BYTES];
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, SEED);
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		char *end = text;
 
 		for (unsigned i = 0; i < PIECES; i++)
-			end = stpcpy(end, pieces[rand_below(&rand, sizeof(pieces) / sizeof(pieces[0]))]);
+			end = stpcpy(end, pieces[rand_below(&rand, countof(pieces))]);
 		rules = (struct pii_rules){.kinds = round % 2 ? DEFAULT_KINDS : PII_BUILT_IN};
 		expect_in_pieces(text, TEXT_BYTES, TEXT_BYTES, hide_whole(text, proposed));
 	}

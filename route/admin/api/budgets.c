@@ -8,6 +8,7 @@
 #include "route/metering/money/budget_report.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { WORK_A_PAGE = 1000 }; /* counts owners examined plus rows printed */
@@ -204,7 +205,7 @@ static bool print_next_projects(struct page *page)
 static bool (*const page_parts[])(struct page *page) = {
 	print_next_workspace, print_next_team, print_next_projects, print_next_key};
 
-enum { PARTS = sizeof(page_parts) / sizeof(page_parts[0]) };
+enum { PARTS = countof(page_parts) };
 
 static void print_page(const struct request *request, struct text *json)
 {

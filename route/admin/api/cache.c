@@ -66,9 +66,8 @@ static void print_cache(const struct request *request, struct text *json)
 	text_literal(json, "}\n");
 }
 
-static int read_usage(struct store_sealed *sealed, struct vault *vault, uint64_t now_s)
+static int read_usage(struct store_sealed *sealed, struct vault *vault, uint64_t)
 {
-	(void)now_s;
 	return vault_usage(vault, VAULT_WORKSPACE, CACHE_ACCOUNT, &container_of(sealed, struct count, sealed)->usage);
 }
 

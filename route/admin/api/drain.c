@@ -32,9 +32,8 @@ static void on_audited(struct tenancy_ask *audit)
 	request_release(request);
 }
 
-static bool count_batch(void *context, struct slice id, struct slice row)
+static bool count_batch(void *context, struct slice, struct slice)
 {
-	(void)id, (void)row;
 	((struct drain *)context)->batch_count++;
 	return true;
 }

@@ -1,5 +1,7 @@
 #include "route/admin/api/live_sampler.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/serve/model/cache/cache.h"
@@ -163,7 +165,7 @@ static void print_percentiles(const struct histogram *now, const struct histogra
 	}
 	for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++)
 		metric_set(&between.buckets[i], metric_get(&now->buckets[i]) - metric_get(&before->buckets[i]));
-	for (size_t i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
+	for (size_t i = 0; i < countof(percents); i++) {
 		text_format(json, "%c\"p%u\":", i ? ',' : '{', percents[i]);
 		text_milli(json, histogram_percentile(&between, percents[i] * 10000) / NS_PER_US);
 	}

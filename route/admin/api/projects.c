@@ -34,9 +34,8 @@ static void begin_answer(struct text *json, const struct project_settings *proje
 }
 
 /* The response is written in one piece. */
-static void on_drained(struct request *request)
+static void on_drained(struct request *)
 {
-	(void)request;
 }
 
 /* ---- MCP ---- */

@@ -8,6 +8,7 @@
 #include "route/serve/local/history.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { RECEIPTS_DEFAULT = 100, BUCKETS_WANTED = 200 };
@@ -69,7 +70,7 @@ static uint64_t step_for(uint64_t span_ns)
 {
 	static const uint32_t steps_s[] = {1, 5, 15, 30, 60, 300, 900, 1800, 3600, 10800, 21600, 43200};
 
-	for (size_t i = 0; i < sizeof(steps_s) / sizeof(steps_s[0]); i++)
+	for (size_t i = 0; i < countof(steps_s); i++)
 		if (span_ns / NS_PER_S / steps_s[i] < BUCKETS_WANTED)
 			return steps_s[i] * NS_PER_S;
 	return (span_ns / BUCKETS_WANTED / NS_PER_DAY + 1) * NS_PER_DAY;

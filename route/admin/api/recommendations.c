@@ -295,11 +295,10 @@ static void on_confirmed(struct tenancy_ask *ask)
 	request_release(request);
 }
 
-static void on_made(struct file_change *file, struct slice answer)
+static void on_made(struct file_change *file, struct slice)
 {
 	struct decision *decision = container_of(file, struct decision, file);
 
-	(void)answer;
 	decision->found.unconfirmed = false;
 	store_note(decision, final_note(decision), on_confirmed);
 }

@@ -13,6 +13,7 @@
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/challenge.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { URL_BYTES = 2048, UNMATCHED_SHOWN = 10 };
@@ -173,7 +174,7 @@ static void print_user_schema(const struct request *request, struct text *json)
 	};
 
 	text_literal(json, "{\"id\":\"" SCIM_USER_SCHEMA "\",\"name\":\"User\",\"attributes\":[");
-	for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++)
+	for (size_t i = 0; i < countof(attributes); i++)
 		text_string(json_put(json, NULL), attributes[i]);
 	text_char(json, ']');
 	end_resource(request, "Schema", "Schemas/" SCIM_USER_SCHEMA, json);

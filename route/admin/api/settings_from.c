@@ -1,5 +1,7 @@
 #include "route/admin/api/settings_from.h"
 
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "route/control/snapshot/snapshot.h"
 #include "route/control/tenancy/stored_section.h"
@@ -62,7 +64,7 @@ static void print_stored(const struct snapshot *snapshot, struct text *json)
 		[TENANT_PERSONAL_KEY] = "personal_keys",
 		[TENANT_PERSON] = "people",
 		[TENANT_SCIM_USER] = "scim_users"};
-	_Static_assert(sizeof(names) / sizeof(names[0]) == TENANT_KINDS, "each kind needs a name");
+	_Static_assert(countof(names) == TENANT_KINDS, "each kind needs a name");
 
 	json_put_array(json, "store");
 	for (enum tenant_kind kind = 0; kind < TENANT_KINDS; kind++)

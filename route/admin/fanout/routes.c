@@ -4,6 +4,8 @@
  */
 #include "route/admin/fanout/internal.h"
 
+#include <stdcountof.h>
+
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/serve/local/history.h"
 #include "route/serve/local/holder.h"
@@ -288,7 +290,7 @@ static const struct route_plan {
 
 static const struct route_plan *plan_of(const struct route *route)
 {
-	for (size_t i = 0; i < sizeof(plans) / sizeof(plans[0]); i++)
+	for (size_t i = 0; i < countof(plans); i++)
 		if (plans[i].method == route->method && slice_equal(plans[i].path, route->path))
 			return &plans[i];
 	return NULL;

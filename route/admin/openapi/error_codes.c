@@ -1,6 +1,8 @@
 /* See error_codes.h. The test docs/authorities compares these tables with the source. */
 #include "route/admin/openapi/error_codes.h"
 
+#include <stdcountof.h>
+
 #define AS_BEFORE NULL, NULL
 
 static const struct error_code of_requests[] = {
@@ -467,7 +469,7 @@ static const struct error_code of_http[] = {
 	{"http2_unsupported", BY_PROTECTION, "The gateway does not speak HTTP/2.", AS_BEFORE},
 };
 
-#define CODES(table) table, sizeof(table) / sizeof((table)[0])
+#define CODES(table) table, countof(table)
 
 const struct error_section error_sections[] = {
 	{"Request", NULL, CODES(of_requests)},

@@ -5,6 +5,7 @@
 #include "core/json_write.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum word_kind { WORD_TYPE = 1, WORD_NULL = 2, WORD_LITERAL = 4, WORD_OTHER = 8 };
 
@@ -48,7 +49,7 @@ static struct slice next_word(struct slice *words)
 
 static const char *find_shorthand(struct slice word)
 {
-	for (size_t i = 0; i < sizeof(shorthands) / sizeof(shorthands[0]); i++)
+	for (size_t i = 0; i < countof(shorthands); i++)
 		if (slice_equal(word, slice_of_string(shorthands[i].word)))
 			return shorthands[i].keywords;
 	return NULL;

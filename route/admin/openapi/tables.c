@@ -2,6 +2,8 @@
  * notation.h. */
 #include "route/admin/openapi/notation.h"
 
+#include <stdcountof.h>
+
 #include "core/schema_value.h"
 #include "route/admin/api/receipt_query.h"
 #include "route/admin/openapi/error_codes.h"
@@ -9,8 +11,6 @@
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
 #include "store/receipt_reference.h"
-
-#define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
 static void begin_member(struct slice name, bool required, struct text *yaml)
 {
@@ -75,7 +75,7 @@ static void print_fields(const struct schema *schema, enum use use, struct text 
 static void print_part(const struct schema *schema, enum use use, struct text *yaml)
 {
 	use = use == USE_PATCH ? USE_INPUT : use;
-	for (size_t i = 0; i < COUNT(tables); i++) {
+	for (size_t i = 0; i < countof(tables); i++) {
 		if (tables[i].shown != schema)
 			continue;
 		text_append(yaml, tables[i].name, suffixes[use]);
@@ -256,7 +256,7 @@ static void print_error_codes(struct text *yaml)
 void notation_print_tables(struct text *yaml)
 {
 	text_literal(yaml, "Tables:\n  schemas:");
-	for (size_t i = 0; i < COUNT(tables); i++) {
+	for (size_t i = 0; i < countof(tables); i++) {
 		for (enum use use = 0; use < USES; use++) {
 			begin_schema(tables[i].name, suffixes[use], yaml);
 			text_string(yaml, use != USE_SHOWN ? "{$with: [" : "");

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <xxhash.h>
 
 /* Version 2 adds fields at the end of version 1, which has no flags, four baselines, and of a change only the patch. */
@@ -99,7 +100,7 @@ size_t recommendation_encode(const struct recommendation *r, char record[static 
 	write_text(&out, r->evidence);
 	write_text(&out, r->patch);
 	pack_u8(&out, r->trial * FLAG_TRIAL | r->change.in_file * FLAG_IN_FILE | r->unconfirmed * FLAG_UNCONFIRMED);
-	for (size_t i = BASELINES_OF_VERSION_1; i < sizeof(r->before) / sizeof(r->before[0]); i++)
+	for (size_t i = BASELINES_OF_VERSION_1; i < countof(r->before); i++)
 		pack_signed(&out, r->before[i]);
 	write_text(&out, r->change.id);
 	write_text(&out, r->change.settings);
@@ -125,7 +126,7 @@ static void read_version_2(struct unpacker *in, struct recommendation *r)
 	r->trial = flags & FLAG_TRIAL;
 	r->change.in_file = flags & FLAG_IN_FILE;
 	r->unconfirmed = flags & FLAG_UNCONFIRMED;
-	for (size_t i = BASELINES_OF_VERSION_1; i < sizeof(r->before) / sizeof(r->before[0]); i++)
+	for (size_t i = BASELINES_OF_VERSION_1; i < countof(r->before); i++)
 		r->before[i] = unpack_signed(in);
 	read_text(in, r->change.id, sizeof(r->change.id));
 	read_text(in, r->change.settings, sizeof(r->change.settings));

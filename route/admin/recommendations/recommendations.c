@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <xxhash.h>
 
 enum { RECEIPTS_MAX = 2000000, OPEN_MAX = 100 /* of a kind */, MONTH_DAYS = 30 };
@@ -138,7 +139,7 @@ void review_add_receipt(struct review *review, const struct receipt *receipt)
 
 	if (!traffic_add(&review->traffic, receipt))
 		fail(review, -ENOMEM);
-	for (size_t i = 0; review->applied.count && i < sizeof(words) / sizeof(words[0]); i++) {
+	for (size_t i = 0; review->applied.count && i < countof(words); i++) {
 		bool is_new = words[i].size > 0;
 
 		for (size_t k = 0; k < i; k++)
@@ -236,12 +237,10 @@ static bool read_decided(void *context, struct slice id, struct slice record)
 	return review_goes_on(context);
 }
 
-static int read_receipt(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+static int read_receipt(void *context, uint64_t, struct slice, const struct receipt *receipt)
 {
 	struct review *review = context;
 
-	(void)block;
-	(void)record;
 	if (receipt->wall_ns >= review->reading.since_ns)
 		review_add_receipt(review, receipt);
 	return review_goes_on(review) ? 0 : review->err;

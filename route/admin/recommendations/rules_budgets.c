@@ -4,6 +4,7 @@
 #include "route/metering/money/budget.h"
 
 #include <math.h>
+#include <stdcountof.h>
 
 enum { PACE_DAYS = 7, SPARE_PERCENT = 10, CENT_NUSD = 10000000, DATE_BYTES = 10 };
 enum { BEFORE_LIMIT_NUSD, BEFORE_FIRST_DAY, BEFORE_END_DAY };
@@ -110,7 +111,7 @@ static void find(struct review *review)
 {
 	static const enum tenant_kind kinds[] = {TENANT_WORKSPACE, TENANT_TEAM, TENANT_KEY};
 
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+	for (size_t i = 0; i < countof(kinds); i++) {
 		for (const struct trie_entry *at = NULL;
 			row_next(&review->traffic.snapshot->keys->by_id[kinds[i]], &at);) {
 			const struct holder holder = holder_of(at->value);
@@ -126,12 +127,11 @@ static void find(struct review *review)
 	}
 }
 
-static bool count_served(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
+static bool count_served(const struct review *, struct recommendation *applied, const struct receipt *receipt)
 {
 	const struct slice ids[] = {
 		[TENANT_KEY] = receipt->key_id, [TENANT_TEAM] = receipt->team, [TENANT_WORKSPACE] = receipt->workspace};
 
-	(void)review;
 	return receipt->status == 200 && receipt->wall_ns < applied->before[BEFORE_END_DAY] * LIMIT_DAY_NS &&
 	       slice_equal(ids[applied->change.target], recommendation_word(applied, 0));
 }

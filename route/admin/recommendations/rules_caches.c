@@ -85,9 +85,8 @@ static void find_repeats(struct review *review)
 			review, "No key without a cache has repeated a request; %d repeats are needed.", REPEATS_MIN);
 }
 
-static bool count_hit(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
+static bool count_hit(const struct review *, struct recommendation *applied, const struct receipt *receipt)
 {
-	(void)review;
 	if (receipt_is_shadow(receipt) || !slice_equal(receipt->key_id, recommendation_word(applied, 0)))
 		return false;
 	applied->sum += (double)receipt->cache_savings_nusd;

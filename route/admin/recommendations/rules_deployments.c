@@ -240,9 +240,8 @@ static bool count_wait(const struct review *review, struct recommendation *appli
 	return true;
 }
 
-int64_t review_wait_saved_us(struct review *review, const struct recommendation *applied)
+int64_t review_wait_saved_us(struct review *, const struct recommendation *applied)
 {
-	(void)review;
 	if (!applied->requests)
 		return 0;
 	return applied->before[BEFORE_WAIT_US] - llround(expm1(applied->sum / (double)applied->requests));

@@ -191,9 +191,8 @@ static bool count_rescue(const struct review *review, struct recommendation *app
 	return true;
 }
 
-static int64_t rescued_millipercent(struct review *review, const struct recommendation *applied)
+static int64_t rescued_millipercent(struct review *, const struct recommendation *applied)
 {
-	(void)review;
 	return millipercent(applied->sum, applied->requests);
 }
 

@@ -13,9 +13,8 @@ static const struct key_settings *key_of(const struct review *review, const stru
 	return key_find_by_id(review->traffic.snapshot->keys, recommendation_word(applied, 0));
 }
 
-static bool count_call(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
+static bool count_call(const struct review *, struct recommendation *applied, const struct receipt *receipt)
 {
-	(void)review;
 	return slice_equal(receipt->key_id, recommendation_word(applied, 0));
 }
 

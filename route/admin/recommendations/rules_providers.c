@@ -114,9 +114,8 @@ static void find_slow(struct review *review)
 }
 
 /* Counts the model's calls, whichever provider serves them now. */
-static bool count_wait(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
+static bool count_wait(const struct review *, struct recommendation *applied, const struct receipt *receipt)
 {
-	(void)review;
 	if (!receipt_was_bought(receipt) || receipt->stream != applied->before[BEFORE_STREAM] ||
 		!(applied->before[BEFORE_HOURS] >> traffic_hour(receipt) & 1))
 		return false;

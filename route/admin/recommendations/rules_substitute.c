@@ -1,5 +1,7 @@
 #include "route/admin/recommendations/rules_substitute.h"
 
+#include <stdcountof.h>
+
 #include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/allowed.h"
 
@@ -55,7 +57,7 @@ bool substitute_is_as_able(const struct model_settings *model, const struct mode
 {
 	static const char *const needed[] = {"tools", "vision", "json_schema"};
 
-	for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
+	for (size_t i = 0; i < countof(needed); i++)
 		if (dialect_model_lists(model, needed[i]) && !dialect_model_lists(other, needed[i]))
 			return false;
 	return !other->context_window || other->context_window > tokens;

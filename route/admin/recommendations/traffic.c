@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 /* Providers keep a prefix for five minutes, and only some calls are samples. */
@@ -252,7 +253,7 @@ void traffic_fini(struct traffic *traffic)
 		&traffic->repeats, &traffic->turns, &traffic->prefixes, &traffic->hours[0], &traffic->hours[1],
 		&traffic->gpus};
 
-	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+	for (size_t i = 0; i < countof(tables); i++)
 		trie_fini(tables[i]);
 	free(traffic->sightings);
 	traffic->sightings = NULL;

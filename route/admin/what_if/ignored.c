@@ -7,6 +7,8 @@
  */
 #include "route/admin/what_if/what_if.h"
 
+#include <stdcountof.h>
+
 #include "route/control/tenancy/tenant_index.h"
 #include "route/settings/fields.h"
 
@@ -59,7 +61,7 @@ static const struct {
 /* Returns why the field is not replayed, or NULL if it is. */
 static const char *gap_of(const char *path)
 {
-	for (size_t i = 0; i < sizeof(gaps) / sizeof(gaps[0]); i++)
+	for (size_t i = 0; i < countof(gaps); i++)
 		for (const char *const *glob = gaps[i].paths; *glob; glob++)
 			if (fnmatch(*glob, path, 0) == 0)
 				return gaps[i].reason;

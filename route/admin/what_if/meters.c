@@ -61,11 +61,10 @@ static int64_t sliding_level(const struct what_if_line *line, const struct model
 }
 
 /* Only for a shift: no time passes until it is undone, so a window's slots stay as they are. */
-static void sliding_raise(const struct what_if_line *line, const struct model_call *call, int64_t amount)
+static void sliding_raise(const struct what_if_line *line, const struct model_call *, int64_t amount)
 {
 	struct limit_sliding *sliding = line->meter;
 
-	(void)call;
 	if (line->rate->limits.smooth)
 		sliding->pace.busy_until_ns += amount;
 	else
@@ -73,10 +72,8 @@ static void sliding_raise(const struct what_if_line *line, const struct model_ca
 	sliding->window.first = line->first_slot;
 }
 
-static int sliding_open(const struct what_if_line *line, const struct model_call *call, const struct meters *meters)
+static int sliding_open(const struct what_if_line *line, const struct model_call *, const struct meters *)
 {
-	(void)call;
-	(void)meters;
 	for (unsigned i = 0; i < 2; i++)
 		limit_window_init(&line->drift->sliding[i].window, limit_kinds[line->measure].window_ns);
 	return 0;
@@ -102,9 +99,8 @@ static void count_raise(const struct what_if_line *line, const struct model_call
 	*count_of(line, call) += amount;
 }
 
-static uint32_t day_period(const struct what_if_line *line, const struct model_call *call)
+static uint32_t day_period(const struct what_if_line *, const struct model_call *call)
 {
-	(void)line;
 	return call_day(&call->base);
 }
 
@@ -141,9 +137,8 @@ static void budget_raise(const struct what_if_line *line, const struct model_cal
 	account_of(line, call)->used_nusd += nusd;
 }
 
-static int64_t budget_amount(const struct what_if_line *line, const struct outcome *outcome)
+static int64_t budget_amount(const struct what_if_line *, const struct outcome *outcome)
 {
-	(void)line;
 	return outcome->cost_nusd;
 }
 
@@ -167,15 +162,13 @@ static const struct line_type budget_type = {
 	budget_level, budget_raise, budget_amount, window_period, .open = budget_open};
 
 /* Rules read a copy of the month's spend. The monthly line precedes this one, and its level() refreshes the copy. */
-static int64_t month_level(const struct what_if_line *line, const struct model_call *call)
+static int64_t month_level(const struct what_if_line *line, const struct model_call *)
 {
-	(void)call;
 	return line->budget->meter->accounts->month_used_nusd;
 }
 
-static void month_raise(const struct what_if_line *line, const struct model_call *call, int64_t nusd)
+static void month_raise(const struct what_if_line *line, const struct model_call *, int64_t nusd)
 {
-	(void)call;
 	line->budget->meter->accounts->month_used_nusd += nusd;
 }
 
@@ -193,15 +186,13 @@ static int64_t balance_level(const struct what_if_line *line, const struct model
 	return add_nusd(balance->used_nusd, balance->reserved_nusd);
 }
 
-static void balance_raise(const struct what_if_line *line, const struct model_call *call, int64_t nusd)
+static void balance_raise(const struct what_if_line *line, const struct model_call *, int64_t nusd)
 {
-	(void)call;
 	((struct balance_meter *)line->meter)->used_nusd += nusd;
 }
 
-static int64_t balance_amount(const struct what_if_line *line, const struct outcome *outcome)
+static int64_t balance_amount(const struct what_if_line *, const struct outcome *outcome)
 {
-	(void)line;
 	return outcome->hosted ? outcome->cost_nusd : 0;
 }
 

@@ -131,11 +131,10 @@ static void edit(void *context, struct config_node *root, struct config_memory *
 
 /* Wildcards expand to the models that the running gateway has found. */
 static void list_known(struct model_lister *lister, const struct provider_settings *provider,
-	const struct credential_settings *credential, model_lister_visit *visit, void *context)
+	const struct credential_settings *, model_lister_visit *visit, void *context)
 {
 	const struct settings *running = container_of(lister, struct posted, lister)->running;
 
-	(void)credential;
 	for (unsigned i = 0; i < running->model_count; i++) {
 		const struct deployment_settings *first = &running->models[i].deployments[0];
 

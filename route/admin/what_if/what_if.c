@@ -41,12 +41,11 @@ static bool is_wanted(const struct run *run, uint64_t wall_ns)
 	return wall_ns >= run->from_ns && wall_ns < run->question->coverage.until_ns;
 }
 
-static int survey(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+static int survey(void *context, uint64_t block, struct slice, const struct receipt *receipt)
 {
 	struct run *run = context;
 	uint64_t *earliest = earliest_ns(run, block);
 
-	(void)record;
 	if (*run->question->cancelled)
 		return -ECANCELED;
 	if (!is_wanted(run, receipt->wall_ns))

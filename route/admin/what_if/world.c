@@ -9,13 +9,8 @@
 
 enum { ARENA_BLOCKS_KEPT = 64, VIEW_BYTES = 4096 };
 
-static void alert_nobody(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
-	const struct budget_refusal *refusal)
+static void alert_nobody(struct limit_shard *, const struct limit_subject *, uint32_t, const struct budget_refusal *)
 {
-	(void)owner;
-	(void)subject;
-	(void)day;
-	(void)refusal;
 }
 
 /* The running gateway uses the stored tenant too, so `tables` get a copy that may change. False: out of memory. */

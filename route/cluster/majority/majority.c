@@ -123,12 +123,11 @@ static void read_clock(struct majority *majority)
 	majority->now_ns = majority->host.now_ns(majority->host.context);
 }
 
-static void on_record(void *context, const struct gossip_record *changed, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *changed, const struct gossip_record *)
 {
 	struct majority *majority = context;
 	struct majority_record record;
 
-	(void)before;
 	if (!slice_equal(changed->id, RECORD_ID) || !majority_record_read(changed->value, &record))
 		return;
 	if (majority->started_ns)

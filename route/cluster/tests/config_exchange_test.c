@@ -50,9 +50,8 @@ static bool sees_holder(void)
 	return member && member->state == CLUSTER_ALIVE;
 }
 
-static void waits_if_it_offers_after_it_has_joined(void **state)
+static void waits_if_it_offers_after_it_has_joined(void **)
 {
-	(void)state;
 	restart_beside_holder(1);
 	world_run(&world, JOIN_MS);
 	offer(bare);
@@ -60,9 +59,8 @@ static void waits_if_it_offers_after_it_has_joined(void **state)
 	world_close(&world);
 }
 
-static void waits_from_the_moment_that_the_holder_is_alive(void **state)
+static void waits_from_the_moment_that_the_holder_is_alive(void **)
 {
-	(void)state;
 	restart_beside_holder(2);
 	offer(bare);
 	sim_link(holder->host, bare->host)->loss = SIM_ALWAYS;

@@ -18,9 +18,8 @@ static void write_record(struct test_node *node, size_t bytes)
 	shard_current = NULL;
 }
 
-static void a_record_leaves_only_once_it_is_stored(void **state)
+static void a_record_leaves_only_once_it_is_stored(void **)
 {
-	(void)state;
 	world_open_joined(&world, 1);
 	sim_disk_fill(first->disk, true);
 	write_record(first, 10);
@@ -32,11 +31,10 @@ static void a_record_leaves_only_once_it_is_stored(void **state)
 	world_close(&world);
 }
 
-static void records_and_id_outlive_a_power_cut(void **state)
+static void records_and_id_outlive_a_power_cut(void **)
 {
 	uint64_t id;
 
-	(void)state;
 	world_open_joined(&world, 2);
 	*sim_link(first->host, second->host) =
 		(struct sim_link){40 * NS_PER_MS, 20 * NS_PER_MS, SIM_ALWAYS / 10, SIM_ALWAYS / 4};
@@ -52,11 +50,10 @@ static void records_and_id_outlive_a_power_cut(void **state)
 	world_close(&world);
 }
 
-static void a_store_without_its_id_file_is_a_new_node(void **state)
+static void a_store_without_its_id_file_is_a_new_node(void **)
 {
 	uint64_t id;
 
-	(void)state;
 	world_open_joined(&world, 3);
 	id = second->id;
 	write_record(second, 10);
@@ -75,11 +72,10 @@ static void a_store_without_its_id_file_is_a_new_node(void **state)
 	world_close(&world);
 }
 
-static void one_start_moves_the_records_to_a_new_secret(void **state)
+static void one_start_moves_the_records_to_a_new_secret(void **)
 {
 	const char *old = "an old secret of 32 bytes or more";
 
-	(void)state;
 	world_open(&world, 4);
 	first->secret = old;
 	assert_int_equal(test_node_start(first), 0);
@@ -99,11 +95,10 @@ static void one_start_moves_the_records_to_a_new_secret(void **state)
 	world_close(&world);
 }
 
-static void seeds_follow_their_name(void **state)
+static void seeds_follow_their_name(void **)
 {
 	uint64_t ids[GOSSIP_SEEDS_MAX];
 
-	(void)state;
 	world_open(&world, 5);
 	for (unsigned i = 0; i < NODES; i++)
 		assert_int_equal(test_node_start(&world.nodes[i]), 0);
@@ -125,13 +120,12 @@ static void seeds_follow_their_name(void **state)
 	world_close(&world);
 }
 
-static void a_drain_moves_only_what_that_node_owned(void **state)
+static void a_drain_moves_only_what_that_node_owned(void **)
 {
 	enum { HASHES = 3000 };
 	uint64_t owners[HASHES];
 	unsigned moved = 0;
 
-	(void)state;
 	world_open_joined(&world, 6);
 	assert_null(cluster_owner(first->cluster, SLICE("us"), 1));
 	for (unsigned i = 0; i < HASHES; i++)
@@ -160,11 +154,10 @@ static bool count_from_first(void *count, const struct sim_datagram *datagram)
 	return true;
 }
 
-static void a_paused_node_is_silent_and_loses_nothing(void **state)
+static void a_paused_node_is_silent_and_loses_nothing(void **)
 {
 	unsigned sent = 0;
 
-	(void)state;
 	world_open_joined(&world, 7);
 	cluster_pause(first->cluster);
 	world_run(&world, 100);
@@ -180,9 +173,8 @@ static void a_paused_node_is_silent_and_loses_nothing(void **state)
 	world_close(&world);
 }
 
-static void a_pause_ends_although_writes_go_on(void **state)
+static void a_pause_ends_although_writes_go_on(void **)
 {
-	(void)state;
 	world_open_joined(&world, 8);
 	cluster_pause(first->cluster);
 	for (unsigned i = 0; i < 20000 && !cluster_paused(first->cluster); i++) {
@@ -193,9 +185,8 @@ static void a_pause_ends_although_writes_go_on(void **state)
 	world_close(&world);
 }
 
-static void a_pause_that_waits_for_the_disk_can_be_given_up(void **state)
+static void a_pause_that_waits_for_the_disk_can_be_given_up(void **)
 {
-	(void)state;
 	world_open_joined(&world, 9);
 	sim_shard_wedge(&first->store->writer.shard, 15 * NS_PER_S);
 	write_record(first, 10);
@@ -210,14 +201,13 @@ static void a_pause_that_waits_for_the_disk_can_be_given_up(void **state)
 }
 
 /* Shares of limits are counted by max_nodes, so it has to stay what bounds the members. */
-static void a_reload_keeps_max_nodes(void **state)
+static void a_reload_keeps_max_nodes(void **)
 {
 	struct cluster_settings settings = {.enabled = true,
 		.keys = {.list = (char *[]){(char[]){OLD_KEY}}, .count = 1},
 		.max_nodes = 2,
 		.lease_wait_ms = 7};
 
-	(void)state;
 	world_open_joined(&world, 10);
 	assert_int_equal(cluster_reload(first->cluster, &settings), 0);
 	world_run(&world, 100);

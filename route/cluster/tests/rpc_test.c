@@ -1,4 +1,6 @@
 /* Requests between nodes. The first node calls, and the second serves. */
+#include <stdcountof.h>
+
 #include "route/cluster/tests/world.h"
 
 enum { WAITING = 1000, SEEDS = 4 };
@@ -41,16 +43,15 @@ static int result_of(struct cluster_call fields)
 	return call.result;
 }
 
-static void replies_find_their_calls_in_any_order(void **state)
+static void replies_find_their_calls_in_any_order(void **)
 {
 	static const size_t sizes[] = {0, 1, 16384 - 17, 16384, 3 << 20, 0, 70000};
-	enum { COUNT = sizeof(sizes) / sizeof(sizes[0]) };
+	enum { COUNT = countof(sizes) };
 	static uint64_t words[(3 << 17) + COUNT];
 	struct cluster_call calls[COUNT];
 
-	(void)state;
 	world_open_joined(&world, 1);
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		words[i] = rand_u64(sim_rand(world.sim));
 	server->holds = true;
 	for (unsigned i = 0; i < COUNT; i++)
@@ -65,9 +66,8 @@ static void replies_find_their_calls_in_any_order(void **state)
 	world_close(&world);
 }
 
-static void failures_have_their_own_results(void **state)
+static void failures_have_their_own_results(void **)
 {
-	(void)state;
 	world_open_joined(&world, 2);
 	assert_int_equal(result_of((struct cluster_call){.node = 12345}), -EHOSTUNREACH);
 	assert_int_equal(result_of((struct cluster_call){.body = slice_of("", CLUSTER_BODY_MAX_BYTES + 1)}), -E2BIG);
@@ -85,11 +85,10 @@ static void failures_have_their_own_results(void **state)
 	world_close(&world);
 }
 
-static void a_call_ends_when_its_member_is_found_dead(void **state)
+static void a_call_ends_when_its_member_is_found_dead(void **)
 {
 	struct cluster_call call;
 
-	(void)state;
 	world_open_joined(&world, 3);
 	server->holds = true;
 	start(&call, (struct cluster_call){0});
@@ -114,12 +113,11 @@ static void disturb(unsigned step)
 		cluster_speak(server->cluster);
 }
 
-static void each_request_is_served_once_through_rotation_and_pause(void **state)
+static void each_request_is_served_once_through_rotation_and_pause(void **)
 {
 	enum { CALLS_A_STEP = 50, COUNT = (3 * NODES + 2) * CALLS_A_STEP };
 	static struct cluster_call calls[COUNT];
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
 		world_open_joined(&world, seed);
 		for (unsigned i = 0; i < COUNT; i++) {
@@ -136,11 +134,10 @@ static void each_request_is_served_once_through_rotation_and_pause(void **state)
 	}
 }
 
-static void a_call_outlives_a_change_of_the_first_key_during_its_handshake(void **state)
+static void a_call_outlives_a_change_of_the_first_key_during_its_handshake(void **)
 {
 	struct cluster_call call;
 
-	(void)state;
 	world_open_joined(&world, 5);
 	for (unsigned i = 0; i < NODES; i++)
 		test_node_set_keys(&world.nodes[i], OLD_KEY "," NEW_KEY);
@@ -156,9 +153,8 @@ static void a_call_outlives_a_change_of_the_first_key_during_its_handshake(void 
 	world_close(&world);
 }
 
-static void a_dropped_key_ends_its_connections(void **state)
+static void a_dropped_key_ends_its_connections(void **)
 {
-	(void)state;
 	for (struct test_node *node = client; node <= server; node++) {
 		world_open_joined(&world, 4);
 		assert_int_equal(result_of((struct cluster_call){0}), ECHO_RESULT);
@@ -170,11 +166,10 @@ static void a_dropped_key_ends_its_connections(void **state)
 	}
 }
 
-static void a_retired_process_serves_follow_ups_and_still_calls(void **state)
+static void a_retired_process_serves_follow_ups_and_still_calls(void **)
 {
 	struct cluster_call first, fresh = {.service = CLUSTER_SERVICE_FORWARD};
 
-	(void)state;
 	world_open_joined(&world, 5);
 	start(&first, fresh);
 	world_run(&world, 100);
@@ -191,11 +186,10 @@ static void a_retired_process_serves_follow_ups_and_still_calls(void **state)
 	world_close(&world);
 }
 
-static void a_drain_waits_for_replies(void **state)
+static void a_drain_waits_for_replies(void **)
 {
 	struct cluster_call call;
 
-	(void)state;
 	world_open_joined(&world, 6);
 	server->holds = true;
 	start(&call, (struct cluster_call){0});

@@ -55,9 +55,8 @@ static unsigned open_from(unsigned first)
 	return count;
 }
 
-static void unknown_peers_have_a_rate_by_address_and_in_all(void **state)
+static void unknown_peers_have_a_rate_by_address_and_in_all(void **)
 {
-	(void)state;
 	open_world(1);
 	connect_from(hosts[0], 100);
 	world_run(&world, 100);
@@ -76,12 +75,11 @@ static void on_done(struct cluster_call *call)
 	free(call->reply);
 }
 
-static void unknown_peers_do_not_shut_members_out(void **state)
+static void unknown_peers_do_not_shut_members_out(void **)
 {
 	struct cluster_call call = {
 		.done = on_done, .service = CLUSTER_SERVICE_QUERY, .timeout_ns = NS_PER_S, .result = WAITING};
 
-	(void)state;
 	open_world(2);
 	connect_from(client->host, 1); /* a member's slow handshake */
 	for (unsigned ms = 0; ms < 1500; ms++) {

@@ -5,9 +5,8 @@
 #include "store/disk_sim.h"
 #include "store/store.h"
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
@@ -54,9 +53,8 @@ void test_node_release(struct test_node *node)
 		echo(node->held[--node->held_count]);
 }
 
-static void on_record(void *node, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *node, const struct gossip_record *record, const struct gossip_record *)
 {
-	(void)before;
 	((struct test_node *)node)->record_bytes = record->value.size;
 }
 

@@ -8,6 +8,8 @@
 
 #include "route/content/cache/key.h"
 
+#include <stdcountof.h>
+
 #include <wolfssl/options.h>
 
 #include <wolfssl/wolfcrypt/sha256.h>
@@ -81,13 +83,10 @@ void canonical_split(struct canonical *form, json_ref object, const struct canon
 #define IN_CHAT (1u << API_CHAT_COMPLETIONS)
 #define IN_MESSAGES (1u << API_MESSAGES)
 #define IN_RESPONSES (1u << API_RESPONSES)
-#define TAKE_IN(apis, name, value)                                                                                     \
-	{                                                                                                              \
-		SLICE_INIT(name), value, apis                                                                          \
-	}
+#define TAKE_IN(apis, name, value) {SLICE_INIT(name), value, apis}
 #define TAKE(name, value) TAKE_IN(0, name, value)
 #define IGNORE(name) TAKE(name, NULL)
-#define SPLIT(form, object, members) canonical_split(form, object, members, sizeof(members) / sizeof((members)[0]))
+#define SPLIT(form, object, members) canonical_split(form, object, members, countof(members))
 
 static inline bool canonical_is(const struct canonical *form, json_ref value, enum json_type type)
 {

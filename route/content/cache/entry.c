@@ -1,6 +1,8 @@
 /* An entry's encoding: version, API, flags and finish, then numbers as varints, sized strings, and the response. */
 #include "route/content/cache/entry.h"
 
+#include <stdcountof.h>
+
 #include "core/pack.h"
 
 /* Each version adds a number. A node gets a miss for a version that it does not know. */
@@ -14,7 +16,7 @@ static const size_t numbers[] = {AT(stored_ns), AT(expires_ns), AT(cost_nusd), A
 static const size_t texts[] = {
 	AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question), AT(indexing)};
 
-enum { NUMBERS = sizeof(numbers) / sizeof(numbers[0]), TEXTS = sizeof(texts) / sizeof(texts[0]) };
+enum { NUMBERS = countof(numbers), TEXTS = countof(texts) };
 
 static size_t numbers_of(unsigned version)
 {

@@ -1,6 +1,8 @@
 /* The canonical form of a request's fields, and the keys that are made of it: see key.h. */
 #include "route/content/cache/canonical.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/chat/chat.h"
 
 struct fields {
@@ -43,7 +45,7 @@ static void find_special_fields(struct canonical *form)
 		struct slice name = json_key(form->json, v);
 
 #pragma GCC unroll 32 /* each row is then a comparison with constants */
-		for (size_t i = 0; i < sizeof(special_fields) / sizeof(special_fields[0]); i++) {
+		for (size_t i = 0; i < countof(special_fields); i++) {
 			if (!slice_equal(name, special_fields[i].name) || json_type(form->json, v) <= JSON_FALSE)
 				continue;
 			form->uncached |= special_fields[i].uncached;
@@ -156,7 +158,7 @@ static void write_hints(struct canonical *form, json_ref hints)
 		TAKE("min_quality_score", &values[4])};
 
 	SPLIT(form, hints, members);
-	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
+	for (size_t i = 0; i < countof(values); i++)
 		canonical_field(form, members[i].name, values[i]);
 }
 

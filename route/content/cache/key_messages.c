@@ -4,6 +4,8 @@
  */
 #include "route/content/cache/canonical.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/parts.h"
 #include "proto/llm/repair/nesting.h"
@@ -89,7 +91,7 @@ static void write_image_source(struct canonical *form, json_ref source)
 	canonical_close(form);
 }
 
-static void write_image(struct canonical *form, struct turn *turn, json_ref part)
+static void write_image(struct canonical *form, struct turn *, json_ref part)
 {
 	json_ref image, detail;
 	const struct canonical_member members[] = {TAKE_IN(IN_CHAT | IN_RESPONSES, "image_url", &image),
@@ -97,7 +99,6 @@ static void write_image(struct canonical *form, struct turn *turn, json_ref part
 		IGNORE("cache_control")};
 	const struct canonical_member inner[] = {TAKE("url", &image), TAKE("detail", &detail)};
 
-	(void)turn;
 	canonical_token(form, TAG_IMAGE, SLICE_NONE);
 	SPLIT(form, part, members);
 	if (form->api == API_CHAT_COMPLETIONS)
@@ -210,7 +211,7 @@ static void write_part(struct canonical *form, struct turn *turn, json_ref part)
 {
 	struct slice type = chat_member_text(form->json, part, SLICE("type"));
 
-	for (size_t i = 0; i < sizeof(part_kinds) / sizeof(part_kinds[0]); i++) {
+	for (size_t i = 0; i < countof(part_kinds); i++) {
 		if (!(part_kinds[i].apis >> form->api & 1) || !slice_equal(type, part_kinds[i].type))
 			continue;
 		if (part_kinds[i].in_turn)

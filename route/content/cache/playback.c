@@ -1,5 +1,7 @@
 #include "route/content/cache/playback.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "core/buffer.h"
 #include "core/list.h"
@@ -36,17 +38,21 @@ uint64_t playback_marks(struct slice events)
 		struct slice text;
 		enum mark mark;
 	} signs[] = {
-		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD}, {SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
-		{SLICE_INIT("\"url_citation\""), MARK_UNREAD}, {SLICE_INIT("\"search_results\""), MARK_UNREAD},
+		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD},
+		{SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
+		{SLICE_INIT("\"url_citation\""), MARK_UNREAD},
+		{SLICE_INIT("\"search_results\""), MARK_UNREAD},
 		{SLICE_INIT("\"reasoning_content\""), MARK_REASONING},
 		{SLICE_INIT("\"stop_reason\":\"stop_sequence\""), MARK_STOP_SEQUENCE},
-		{SLICE_INIT("\"cited_text\""), MARK_CITED}, {SLICE_INIT("\"image_url\""), MARK_IMAGE},
+		{SLICE_INIT("\"cited_text\""), MARK_CITED},
+		{SLICE_INIT("\"image_url\""), MARK_IMAGE},
 		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
-		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE}, {SLICE_INIT("\"length\""), MARK_CUT},
+		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE},
+		{SLICE_INIT("\"length\""), MARK_CUT},
 		{SLICE_INIT("ent_filter\""),
 			MARK_CUT}, /* The start of "content_filter" would stop the search in each delta. */
 	};
-	enum { SIGNS = sizeof(signs) / sizeof(signs[0]) };
+	enum { SIGNS = countof(signs) };
 	struct slice words[SIGNS];
 	uint64_t marks = 0;
 
@@ -220,7 +226,7 @@ static json_ref find_text(const struct json_parser *json)
 	for (json_ref value = 1; value < json_value_count(json); value++) {
 		const struct slice key = json_key(json, value);
 
-		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+		for (size_t i = 0; i < countof(keys); i++)
 			if (slice_equal(key, keys[i]) && json_string(json, value).size)
 				return value;
 	}

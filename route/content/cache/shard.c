@@ -1,6 +1,7 @@
 /* A shard's part of the cache, and its metrics: see shard.h. */
 #include "route/content/cache/shard.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 struct cache_shard *cache_shard_open(void)
@@ -48,5 +49,5 @@ void cache_metrics_print(struct metrics_shards shards, struct text *text)
 			"What cached and shared answers cost when they were bought.", savings_nusd)},
 	};
 
-	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, shards, rows, countof(rows));
 }

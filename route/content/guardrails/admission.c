@@ -1,6 +1,8 @@
 /* The guardrails that only allow or block: size, language, deny patterns and tools. Every level has to agree. */
 #include "route/content/guardrails/guard.h"
 
+#include <stdcountof.h>
+
 #include "core/glob_list.h"
 #include "core/kconfig.h"
 #include "core/utf8.h"
@@ -78,7 +80,7 @@ void guard_check_language(struct guard *guard, const struct json_parser *body)
 	struct text sample = text_over(memory, SAMPLE_BYTES);
 	struct slice code;
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+	for (size_t i = 0; i < countof(members); i++) {
 		json_ref value = json_member(body, 0, members[i]);
 
 		if (value != JSON_NONE)
@@ -138,7 +140,7 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 		tool, json_member(json, tool, SLICE("function")), json_member(json, tool, SLICE("custom"))};
 	bool named = false;
 
-	for (size_t i = 0; i < sizeof(holders) / sizeof(holders[0]); i++) {
+	for (size_t i = 0; i < countof(holders); i++) {
 		struct slice name = chat_member_text(json, holders[i], SLICE("name"));
 
 		if (name.data)
@@ -156,7 +158,7 @@ void guard_check_offered_tools(struct guard *guard, const struct json_parser *re
 	if (chat_given(request, json_member(request, 0, SLICE("web_search_options"))))
 		guard_check_tool(guard, SLICE("web_search"));
 	tools_walk(&(struct tool_walk){request, check_offered, guard, NULL});
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+	for (size_t i = 0; i < countof(lists); i++) {
 		json_ref list = json_member(request, 0, lists[i]);
 
 		for (json_ref tool = chat_first(request, list); tool != JSON_NONE; tool = json_next(request, tool))

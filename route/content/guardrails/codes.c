@@ -1,5 +1,7 @@
 #include "route/content/guardrails/codes.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/chat/chat.h"
 #include "tls/hmac.h"
 
@@ -21,7 +23,7 @@ static const uint8_t *derive_key(struct guard *guard, struct slice session)
 		session};
 	uint8_t *key = guard_alloc(guard, WC_SHA256_DIGEST_SIZE);
 
-	if (key && hmac_sha256(slice_of_string(guard->master_key), scope, sizeof(scope) / sizeof(scope[0]), key) != 0)
+	if (key && hmac_sha256(slice_of_string(guard->master_key), scope, countof(scope), key) != 0)
 		guard_refuse(guard, api_error_no_memory());
 	return key;
 }

@@ -89,10 +89,8 @@ static void write_own(struct hook_check *check, struct hook_question *question, 
 		question->characters += text->shown_as == text ? utf8_count(text_slice(&text->text)) : 0;
 }
 
-static enum hook_verdict read_own(
-	struct hook_check *check, struct hook_question *question, const struct json_parser *reply)
+static enum hook_verdict read_own(struct hook_check *check, struct hook_question *, const struct json_parser *reply)
 {
-	(void)question;
 	check->reason = chat_member_text(reply, 0, SLICE("reason"));
 	check->changes = IS(0, "action", "replace") && hook_texts_read(&check->texts, reply);
 	if (check->changes)

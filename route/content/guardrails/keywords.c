@@ -1,6 +1,7 @@
 #include "route/content/guardrails/keywords.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum { ENCODED_BYTES_MIN = 128 };
 
@@ -31,7 +32,7 @@ static bool is_listed(struct slice key, const struct slice *list, size_t count)
 
 static bool holds_content(struct slice key)
 {
-	return is_listed(key, contents, sizeof(contents) / sizeof(contents[0]));
+	return is_listed(key, contents, countof(contents));
 }
 
 static bool is_token(struct slice text)
@@ -60,7 +61,7 @@ static bool is_keyword(struct slice key, struct slice value)
 {
 	return is_token(value) && !holds_content(key) &&
 	       (value.size >= ENCODED_BYTES_MIN || has_one_case(value) || slice_ends_with(key, SLICE("_id")) ||
-		       is_listed(key, identifiers, sizeof(identifiers) / sizeof(identifiers[0])));
+		       is_listed(key, identifiers, countof(identifiers)));
 }
 
 /* The walk of a request takes these objects whole, but that of a response enters them. */
@@ -94,8 +95,7 @@ bool piece_is_syntax(const struct piece *piece)
 		SLICE_INIT("parametersJsonSchema"), SLICE_INIT("responseSchema"), SLICE_INIT("responseJsonSchema"),
 		SLICE_INIT("thinkingConfig"), SLICE_INIT("toolConfig")};
 
-	return piece_is_keyword(piece) ||
-	       (piece->place && is_listed(piece->place->key, parsed, sizeof(parsed) / sizeof(parsed[0])));
+	return piece_is_keyword(piece) || (piece->place && is_listed(piece->place->key, parsed, countof(parsed)));
 }
 
 static bool is_followed_by_colon(struct slice json, size_t at)
@@ -145,8 +145,8 @@ static bool is_syntax(struct slice key, struct slice value)
 	static const struct slice settings[] = {
 		SLICE_INIT("$schema"), SLICE_INIT("format"), SLICE_INIT("mode"), SLICE_INIT("thinkingLevel")};
 
-	return is_token(value) && (is_listed(key, identifiers, sizeof(identifiers) / sizeof(identifiers[0])) ||
-					  is_listed(key, settings, sizeof(settings) / sizeof(settings[0])));
+	return is_token(value) &&
+	       (is_listed(key, identifiers, countof(identifiers)) || is_listed(key, settings, countof(settings)));
 }
 
 void keywords_unmark_syntax(struct slice json, uint8_t *marks)

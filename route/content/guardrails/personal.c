@@ -10,6 +10,7 @@
 #include "route/content/guardrails/summary_values.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum { COMMON_WORD_BYTES_MAX = 11 };
 enum { NAME_BYTES_MAX = 96 }; /* for a placeholder; a kind's name has at most 64 bytes */
@@ -365,7 +366,7 @@ static bool asks_for_json(const struct json_parser *json)
 	static const struct slice members[] = {SLICE_INIT("response_format"), SLICE_INIT("text"),
 		SLICE_INIT("output_config"), SLICE_INIT("output_format")};
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+	for (size_t i = 0; i < countof(members); i++) {
 		json_ref outer = json_member(json, 0, members[i]), inner = json_member(json, outer, SLICE("format"));
 
 		if (slice_starts_with(
@@ -408,9 +409,8 @@ static bool open_thought(struct walk *walk, const struct place *place)
 	return mark_run_if(walk, thought_open(&((struct request_survey *)walk->editor)->opener, walk, place));
 }
 
-static struct slice leave_text(struct guard_editor *editor, const struct piece *piece)
+static struct slice leave_text(struct guard_editor *, const struct piece *piece)
 {
-	(void)editor;
 	return piece->bytes;
 }
 
@@ -520,12 +520,11 @@ struct slice personal_hide_found(struct guard *guard, const struct piece *piece,
 
 /* `mask` redacts here: the client never had the values that the model produces by itself. */
 static struct slice screen_value(
-	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+	struct pii_editor *editor, const struct pii_match *match, struct slice, unsigned traits)
 {
 	struct guard *guard = editor->editor.guard;
 	const char *name = kind_name(guard, match);
 
-	(void)value;
 	if (!(traits & TEXT_REPEATED))
 		count(guard, match);
 	if (guard->policy.action == GUARD_FLAG)
@@ -574,10 +573,8 @@ void personal_screen_init(struct pii_editor *editor, struct guard *guard)
 		.drops_logprobs = policy->searches_answers && policy->action != GUARD_FLAG};
 }
 
-static struct slice redact_value(
-	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+static struct slice redact_value(struct pii_editor *editor, const struct pii_match *match, struct slice, unsigned)
 {
-	(void)value, (void)traits;
 	return redaction(editor, match);
 }
 
@@ -608,14 +605,13 @@ static void note_restored(struct guard *guard, const struct placeholder *entry)
 }
 
 static struct slice restore_value(
-	struct pii_editor *editor, const struct pii_match *match, struct slice name, unsigned traits)
+	struct pii_editor *editor, const struct pii_match *, struct slice name, unsigned traits)
 {
 	char memory[NAME_BYTES_MAX];
 	struct guard *guard = editor->editor.guard;
 	const struct placeholder *entry = placeholder_find(
 		&guard->placeholders, PLACEHOLDER_NAME, plain_name(as_read(editor, name, traits), memory));
 
-	(void)match;
 	if (!entry || stands_for_itself(entry))
 		return SLICE_NONE;
 	if (guard->knows_by_words && piece_is_summary(guard, editor->piece))
@@ -674,5 +670,5 @@ bool personal_concerns_restorer(const struct guard_editor *restorer, struct slic
 	if (restorer->takes && search_word(json, SLICE("compaction")))
 		return true;
 	return memchr(json.data, '<', json.size) || memchr(json.data, '&', json.size) || has_doubtful_escape(json) ||
-	       search_words(json, json_texts, sizeof(json_texts) / sizeof(json_texts[0]));
+	       search_words(json, json_texts, countof(json_texts));
 }

@@ -6,6 +6,7 @@
 #include "route/content/guardrails/seal.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 /* ---- which texts are summaries ---- */
 
@@ -21,7 +22,7 @@ static bool has_prompt(struct slice text)
 		SLICE_INIT("The history is being compacted"),                     /* Copilot CLI */
 	};
 
-	return text.size && search_words(text, prompts, sizeof(prompts) / sizeof(prompts[0]));
+	return text.size && search_words(text, prompts, countof(prompts));
 }
 
 /* A tool's result has no `text`, so a file that quotes such a prompt asks for nothing. */
@@ -71,7 +72,7 @@ static const struct {
 } kinds[] = {{SLICE_INIT("<API_KEY_"), PII_KIND_API_KEY}, {SLICE_INIT("<PHONE_"), PII_KIND_PHONE},
 	{SLICE_INIT("<SSN_"), PII_KIND_SSN}, {SLICE_INIT("<CREDIT_CARD_"), PII_KIND_CARD}};
 
-enum { KIND_COUNT = sizeof(kinds) / sizeof(kinds[0]) };
+enum { KIND_COUNT = countof(kinds) };
 
 static struct seal seal_of(const struct guard *guard)
 {

@@ -13,6 +13,7 @@
 #include "route/content/guardrails/seal.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is simply encrypted */
 
@@ -29,8 +30,7 @@ static struct slice seal(struct guard *guard, struct slice signature, struct sli
 	const struct iovec plain[] = {iovec_of(signature), iovec_of(slice_of("", 1)), iovec_of(thought)};
 	const struct seal own = seal_of(guard);
 
-	return guard_allocated(
-		guard, seal_text(&own, guard->arena, SEALED_THOUGHT_MARK, plain, sizeof(plain) / sizeof(*plain)));
+	return guard_allocated(guard, seal_text(&own, guard->arena, SEALED_THOUGHT_MARK, plain, countof(plain)));
 }
 
 /* NULL data: `code` was altered, or belongs to another workspace or master key. */
@@ -61,7 +61,7 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 {
 	struct slice type = chat_member_text(walk->json, place->up->value, SLICE("type"));
 
-	for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]); i++)
+	for (size_t i = 0; i < countof(shapes); i++)
 		if (slice_equal(type, shapes[i].type))
 			return &shapes[i];
 	return NULL;
@@ -73,7 +73,7 @@ bool thoughts_may_be_in(struct slice json)
 	static const struct slice signs[] = {SLICE_INIT("thinking"), SLICE_INIT("signature"),
 		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("oning.text"), SLICE_INIT(GEMINI_PACKED_MARK)};
 
-	return search_words(json, signs, sizeof(signs) / sizeof(signs[0]));
+	return search_words(json, signs, countof(signs));
 }
 
 /* ---- responses ---- */

@@ -1,5 +1,7 @@
 #include "route/content/guardrails/walk.h"
 
+#include <stdcountof.h>
+
 #include "core/glob.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/responses/responses.h"
@@ -139,7 +141,7 @@ static const struct slice containers[] = {SLICE_INIT("function"), SLICE_INIT("to
 
 static bool is_container(struct slice key)
 {
-	for (size_t i = 0; i < sizeof(containers) / sizeof(containers[0]); i++)
+	for (size_t i = 0; i < countof(containers); i++)
 		if (slice_equal(containers[i], key))
 			return true;
 	return false;
@@ -176,7 +178,7 @@ static bool is_owner(const struct walk *walk, const struct place *object, const 
 /* In a request, a member outside its usual position is text like any other. */
 static unsigned traits_of(const struct walk *walk, const struct place *place)
 {
-	for (const struct member *member = members; member < members + sizeof(members) / sizeof(members[0]); member++) {
+	for (const struct member *member = members; member < members + countof(members); member++) {
 		if (!slice_equal(member->name, place->key))
 			continue;
 		if (member->owners && walk->editor->of_request && !is_owner(walk, place->up, member->owners))
@@ -470,7 +472,7 @@ static bool is_format(const struct place *place)
 
 	if (place->up != &root && place->up->up != &root)
 		return false;
-	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
+	for (size_t i = 0; i < countof(formats); i++)
 		if (slice_equal(place->key, formats[i].key) && slice_equal(place->up->key, formats[i].holder))
 			return true;
 	return false;

@@ -133,9 +133,8 @@ static void on_tick(void *context)
 		gossip_write(gossip, &record, NULL); /* after a failure, the next tick tries again */
 }
 
-static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *, const struct gossip_record *)
 {
-	(void)record, (void)before;
 	atomic_store(((const struct object_service *)context)->has_objects, true);
 }
 

@@ -95,11 +95,10 @@ struct probe {
 	bool found;
 };
 
-static bool take_probe(void *context, struct slice key, struct slice value)
+static bool take_probe(void *context, struct slice key, struct slice)
 {
 	struct probe *probe = context;
 
-	(void)value;
 	probe->found = slice_starts_with(key, probe->prefix);
 	return false;
 }

@@ -103,9 +103,8 @@ static tensor multiply(struct ggml_context *g, tensor matrix, const float *row_s
 		(void *)(uintptr_t)row_sums);
 }
 #else
-static tensor multiply(struct ggml_context *g, tensor matrix, const float *row_sums, tensor x)
+static tensor multiply(struct ggml_context *g, tensor matrix, const float *, tensor x)
 {
-	(void)row_sums;
 	return ggml_mul_mat(g, matrix, x);
 }
 #endif

@@ -11,20 +11,16 @@ const char *bert_obstacle(void)
 					: "this program was built without CONFIG_SENTENCE_ENCODER";
 }
 
-struct bert *bert_open(const struct bert_weights *weights)
+struct bert *bert_open(const struct bert_weights *)
 {
-	(void)weights;
 	abort();
 }
 
-void bert_close(struct bert *bert)
+void bert_close(struct bert *)
 {
-	(void)bert;
 }
 
-bool bert_run(struct bert *bert, const int32_t *tokens, unsigned count, const atomic_bool *cancelled,
-	float sum[static BERT_DIMENSIONS])
+bool bert_run(struct bert *, const int32_t *, unsigned, const atomic_bool *, float[static BERT_DIMENSIONS])
 {
-	(void)bert, (void)tokens, (void)count, (void)cancelled, (void)sum;
 	abort();
 }

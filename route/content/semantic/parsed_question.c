@@ -4,6 +4,7 @@
 #include "core/seeded_hash.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 enum { NO_VERB = CONCEPTS_MAX, DEFINITION_CONCEPTS_MAX = 4 };
 
@@ -460,7 +461,7 @@ bool parsed_question_read(struct parsed_question *question, const struct lexicon
 		take(&reader, &concepts.list[i], i + 1 < concepts.count ? &concepts.list[i + 1] : NULL);
 	end_clause(&reader);
 	excuse_afterthought(question);
-	for (size_t i = 0; i < sizeof(implications) / sizeof(implications[0]); i++)
+	for (size_t i = 0; i < countof(implications); i++)
 		apply(question, &implications[i]);
 	return question->clauses > 0;
 }

@@ -2,6 +2,8 @@
  * compatible. */
 #include "route/content/semantic/question_vetoes.h"
 
+#include <stdcountof.h>
+
 #include "route/content/semantic/letters.h"
 
 /* A longer text has too many ways to be misread, so nothing may move in it. */
@@ -256,7 +258,7 @@ static bool has_like_role(const struct concept_entry *entry, const struct concep
 		return true;
 	if (sense_is(entry->role, "to") && !entry->after_preposition && is_among(other->role, like_infinitive))
 		return true;
-	for (size_t i = 0; i < sizeof(like_roles) / sizeof(like_roles[0]); i++)
+	for (size_t i = 0; i < countof(like_roles); i++)
 		if (sense_is(entry->role, like_roles[i].role))
 			return is_among(other->role, like_roles[i].others);
 	return false;

@@ -1,13 +1,13 @@
 /* Splits a text into words and literals. The words vote for a language, whose lexicon then classifies them. */
 #include "route/content/semantic/terms.h"
 
+#include <stdcountof.h>
+
 #include "core/seeded_hash.h"
 #include "route/content/semantic/letters.h"
 #include "route/content/semantic/stems.h"
 
 enum { UNIT_SYMBOL_BYTES_MAX = 4 };
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct quotation {
 	struct slice open, close;
@@ -138,7 +138,7 @@ static size_t take_chunk(struct splitter *splitter, struct slice rest)
 /* A quotation that is never closed runs to the end. A closing mark before a letter is an apostrophe. */
 static size_t take_quotation(struct splitter *splitter, struct slice rest)
 {
-	for (const struct quotation *marks = quotations; marks < quotations + COUNT(quotations); marks++) {
+	for (const struct quotation *marks = quotations; marks < quotations + countof(quotations); marks++) {
 		size_t end = marks->open.size;
 
 		if (!slice_starts_with(rest, marks->open))

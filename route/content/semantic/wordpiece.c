@@ -1,6 +1,8 @@
 /* One pass over the characters, which gathers a word at a time: see wordpiece.h. */
 #include "route/content/semantic/wordpiece.h"
 
+#include <stdcountof.h>
+
 #include "core/seeded_hash.h"
 #include "core/text.h"
 #include "core/utf8.h"
@@ -125,7 +127,7 @@ static size_t read_special_token(struct reader *reader, struct slice text)
 	} specials[] = {{SLICE_INIT("[PAD]"), PAD}, {SLICE_INIT("[UNK]"), UNK}, {SLICE_INIT("[CLS]"), CLS},
 		{SLICE_INIT("[SEP]"), SEP}, {SLICE_INIT("[MASK]"), MASK}};
 
-	for (size_t i = 0; i < sizeof(specials) / sizeof(specials[0]); i++) {
+	for (size_t i = 0; i < countof(specials); i++) {
 		if (!slice_starts_with(text, specials[i].name))
 			continue;
 		end_word(reader);

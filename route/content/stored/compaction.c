@@ -5,6 +5,7 @@
 #include "route/content/guardrails/summaries.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 /* What is sealed is the item's whole `encrypted_content`, as JSON. */
 static struct seal seal_of(const struct conversation *conversation)
@@ -51,7 +52,7 @@ static struct slice write_end(const struct conversation *conversation)
 	chat_write_json(&end, SLICE("id"), chat_member_json(scope->json, item, SLICE("id")));
 	chat_write_text(&end, SLICE("encrypted_content"), sealed);
 	text_literal(&end, "}]");
-	for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++)
+	for (size_t i = 0; i < countof(repeated); i++)
 		chat_write_json(&end, repeated[i], chat_member_json(scope->json, 0, repeated[i]));
 	text_char(&end, '}');
 	return sealed.data ? text_or(&end, SLICE_NONE) : SLICE_NONE;

@@ -4,6 +4,7 @@
 #include "core/ulid.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 bool conversation_object_is_own(struct slice id)
 {
@@ -17,7 +18,7 @@ bool conversation_object_is_own(struct slice id)
 bool conversation_object_name(struct stored_content *stored, struct slice id)
 {
 	const struct iovec pieces[] = {iovec_of(SLICE("conversation ")), iovec_of(id)};
-	struct slice name = arena_join_padded(stored->scope.arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	struct slice name = arena_join_padded(stored->scope.arena, pieces, countof(pieces));
 
 	return name.data && stored_name(stored, SEALED_RESPONSE, name);
 }

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { VALUE_BYTES = TENANT_ROW_BYTES_MAX, NUMBER_BYTES = 24 };
@@ -111,7 +112,7 @@ static bool check_overrides(
 {
 	static const char *const names[] = {"cache", "prompt_cache", "routing", "guardrails"};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		const struct schema_field *own = schema_find(schema, slice_of_string(names[i]));
 		const struct schema_field *above = schema_find(c->shape->schema, slice_of_string(names[i]));
 		struct schema_field field;

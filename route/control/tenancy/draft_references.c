@@ -1,6 +1,8 @@
 /* What a change may not do to references: see references.h. */
 #include "route/control/tenancy/draft.h"
 
+#include <stdcountof.h>
+
 #include "route/control/tenancy/references.h"
 
 enum { LIST_BYTES = TENANCY_MESSAGE_BYTES - 128, NAME_BYTES = 512 };
@@ -43,7 +45,7 @@ bool draft_is_used(struct draft *d, const char *id)
 		return false;
 	if (is_team)
 		references_of_issuers(draft_settings(d), note_user, &users);
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+	for (size_t i = 0; i < countof(members); i++) {
 		struct tenant_walk walk =
 			tenant_members(d->tenancy->config->tenants, members[i], d->ask->kind, users.name);
 		const void *item;

@@ -5,6 +5,7 @@
 #include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 
 static bool refuse_member(struct draft *d, struct slice code, const struct project_settings *project, unsigned index,
@@ -78,7 +79,7 @@ bool draft_keep_secret_members(struct draft *d, const struct config_node *stored
 		const char *list, *member;
 	} kept[] = {{"servers", "headers"}, {"servers", "identity"}, {"routes", "headers"}};
 
-	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
+	for (size_t i = 0; i < countof(kept); i++) {
 		const struct config_node *list = config_member(patch, kept[i].list);
 
 		for (const struct config_entry *entry = list ? list->first : NULL; entry; entry = entry->next) {

@@ -1,5 +1,7 @@
 #include "route/control/tenancy/references.h"
 
+#include <stdcountof.h>
+
 #include "core/glob.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/routing/deployments/model_index.h"
@@ -133,7 +135,7 @@ void references_walk(const struct referents *all, size_t tenants_max, reference_
 
 	walk_sections(all->settings, visit, context);
 	references_of_issuers(all->settings, visit, context);
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+	for (size_t i = 0; i < countof(kinds); i++) {
 		struct tenant_walk walk = {.index = all->tenants, .kind = kinds[i]};
 		const void *item;
 

@@ -1,5 +1,7 @@
 #include "route/control/tenancy/row_exact.h"
 
+#include <stdcountof.h>
+
 #include "route/settings/tables.h"
 
 /*
@@ -106,7 +108,7 @@ static void print_person_row(const struct person_settings *person, struct text *
 	const bool is_set[] = {person_budget_is_given(&person->budget), person_limits_are_given(&person->limits),
 		person->until_ns, person->disabled};
 
-	assert(person_patch_schema.count == sizeof(is_set) / sizeof(is_set[0]));
+	assert(person_patch_schema.count == countof(is_set));
 	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
 		if (i < person_patch_schema.count
 				? is_set[i]

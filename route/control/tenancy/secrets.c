@@ -82,11 +82,10 @@ struct loading {
 	bool good;
 };
 
-static bool load_secret(void *context, struct slice id, struct slice value)
+static bool load_secret(void *context, struct slice id, struct slice)
 {
 	struct loading *loading = context;
 
-	(void)value;
 	loading->good = trie_put(loading->known, id, NULL, NULL);
 	return loading->good;
 }

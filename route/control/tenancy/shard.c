@@ -1,5 +1,7 @@
 #include "route/control/tenancy/shard.h"
 
+#include <stdcountof.h>
+
 static const struct metrics_row rows[] = {
 	{"tollgate_lockouts_total", METRICS_COUNTER, "Addresses and unknown keys that were locked out.",
 		.offset = offsetof(struct tenancy_metrics, lockouts)},
@@ -10,7 +12,7 @@ static const struct metrics_row rows[] = {
 
 void tenancy_metrics_print(struct metrics_shards shards, struct text *text)
 {
-	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, shards, rows, countof(rows));
 }
 
 struct lookup_slot *tenancy_shard_lookup(struct tenancy_shard *shard, const uint8_t *sha256, uint64_t now_ns)

@@ -1,6 +1,8 @@
 /* See shown_urls.h. This code edits JSON text, because the audit log holds settings in no other form. */
 #include "route/control/tenancy/shown_urls.h"
 
+#include <stdcountof.h>
+
 #define CUT SLICE("/…")
 
 static const struct url_place places[] = {
@@ -47,7 +49,7 @@ void url_shorten(struct text *json, size_t from)
 
 static const struct url_place *find_place(struct slice parent, struct slice name)
 {
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+	for (size_t i = 0; i < countof(places); i++)
 		if (slice_equal(name, slice_of_string(places[i].name)) &&
 			slice_equal(parent, slice_of_string(places[i].parent)))
 			return &places[i];

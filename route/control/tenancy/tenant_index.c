@@ -6,6 +6,7 @@
 #include "route/control/tenancy/retention/chosen.h"
 #include "route/control/tenancy/tables.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -380,7 +381,7 @@ struct tenant_index *tenant_index_make(const struct settings *base, const struct
 	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
 	bool good = index != NULL;
 
-	_Static_assert(sizeof(order) / sizeof(order[0]) == TENANT_KINDS, "each kind has its turn");
+	_Static_assert(countof(order) == TENANT_KINDS, "each kind has its turn");
 	tables = tables ? tables : &nothing;
 	if (good)
 		index->people.scim.callers = &base->access.callers;

@@ -7,6 +7,7 @@
 #include "route/control/tenancy/tenant.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -76,7 +77,7 @@ void unknown_settings_warn(const struct unknown_settings *unknown, struct log_wr
 		unknown->critical
 			? "a stored object is out of use, because only a newer tollgate can enforce one of its settings"
 			: "stored objects have a setting of a newer tollgate, which this one keeps but ignores",
-		fields, sizeof(fields) / sizeof(fields[0]));
+		fields, countof(fields));
 	if (!unknown->critical)
 		(void)trie_put(told, text_slice(&name), NULL, NULL); /* without memory, the warning comes again */
 }

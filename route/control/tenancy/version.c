@@ -6,6 +6,7 @@
 
 #include "route/control/tenancy/replaced.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_PROJECT};
@@ -73,7 +74,7 @@ static bool merge_lists(struct merged *merged, const struct tenancy_version *ver
 {
 	const struct merged *previous = version->previous ? (const struct merged *)version->previous->settings : NULL;
 
-	for (size_t i = 0; i < sizeof(listed_kinds) / sizeof(listed_kinds[0]); i++) {
+	for (size_t i = 0; i < countof(listed_kinds); i++) {
 		enum tenant_kind kind = listed_kinds[i];
 		struct item_list *list =
 			previous && kind != version->kind ? previous->lists[kind] : make_list(version, kind);

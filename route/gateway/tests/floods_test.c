@@ -29,9 +29,8 @@ static struct world {
 	unsigned capacity; /* the calls that the shard still admits */
 } w;
 
-bool call_finds_capacity(struct call *call)
+bool call_finds_capacity(struct call *)
 {
-	(void)call;
 	if (!w.capacity)
 		return false;
 	w.capacity--;
@@ -64,9 +63,8 @@ static void pass_ms(unsigned ms)
 		timers_run(&w.shard.timers, w.shard.now_ns += NS_PER_MS);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	memset(&w, 0, sizeof(w));
 	w.shard.now_ns = NS_PER_S;
 	w.services.shard_count = 1;
@@ -78,9 +76,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	pass_ms(6000);
 	for (unsigned i = 0; i < CLIENTS; i++)
 		assert_int_equal(w.clients[i].request.holds, 0);
@@ -121,16 +118,14 @@ static unsigned count_held(void)
 	return count;
 }
 
-static void a_client_that_waits_for_retry_after_is_never_held(void **state)
+static void a_client_that_waits_for_retry_after_is_never_held(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 5; i++, pass_ms(1000))
 		assert_false(send_head(w.clients, &flooding, BODY_BYTES));
 }
 
-static void a_small_or_admitted_request_is_not_held(void **state)
+static void a_small_or_admitted_request_is_not_held(void **)
 {
-	(void)state;
 	assert_false(send_head(w.clients, &flooding, BODY_BYTES));
 	assert_false(send_head(w.clients, &flooding, 1500));
 	w.capacity = 1;
@@ -138,16 +133,14 @@ static void a_small_or_admitted_request_is_not_held(void **state)
 	assert_true(send_head(w.clients, &flooding, BODY_BYTES));
 }
 
-static void a_modest_key_is_never_held(void **state)
+static void a_modest_key_is_never_held(void **)
 {
-	(void)state;
 	w.calls.overload.was_modest = true;
 	assert_false(flood(w.clients));
 }
 
-static void a_connection_that_keys_share_is_never_held(void **state)
+static void a_connection_that_keys_share_is_never_held(void **)
 {
-	(void)state;
 	assert_false(send_head(&w.clients[0], &modest, 1500));
 	assert_false(flood(&w.clients[0]));
 	assert_false(send_head(&w.clients[1], &flooding, BODY_BYTES));
@@ -155,9 +148,8 @@ static void a_connection_that_keys_share_is_never_held(void **state)
 	assert_false(flood(&w.clients[1]));
 }
 
-static void held_requests_are_served_in_order_as_capacity_comes(void **state)
+static void held_requests_are_served_in_order_as_capacity_comes(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < CLIENTS; i++)
 		assert_true(flood(&w.clients[i]));
 	for (unsigned i = 0; i < 10; i++) {
@@ -172,11 +164,10 @@ static void held_requests_are_served_in_order_as_capacity_comes(void **state)
 }
 
 /* Without holds, these connections would have a body read at each of the 1,000 steps. */
-static void a_flood_has_one_body_of_a_connection_read_in_five_seconds(void **state)
+static void a_flood_has_one_body_of_a_connection_read_in_five_seconds(void **)
 {
 	unsigned bodies = 0;
 
-	(void)state;
 	for (unsigned step = 0; step < 1000; step++, pass_ms(12))
 		for (unsigned i = 0; i < CLIENTS; i++) {
 			if (w.clients[i].held)
@@ -188,18 +179,16 @@ static void a_flood_has_one_body_of_a_connection_read_in_five_seconds(void **sta
 	assert_int_equal(bodies, 3 * CLIENTS); /* the first refusal, and those after 5 and 10 s */
 }
 
-static void the_overload_lasts_while_a_request_is_held(void **state)
+static void the_overload_lasts_while_a_request_is_held(void **)
 {
-	(void)state;
 	assert_true(flood(w.clients));
 	w.calls.overload.contrary_periods = 3;
 	pass_ms(2);
 	assert_int_equal(w.calls.overload.contrary_periods, 0);
 }
 
-static void a_request_that_has_ended_takes_no_capacity(void **state)
+static void a_request_that_has_ended_takes_no_capacity(void **)
 {
-	(void)state;
 	assert_true(flood(&w.clients[0]) && flood(&w.clients[1]) && flood(&w.clients[2]));
 	w.clients[0].request.gone = true;
 	w.clients[0].request.http = NULL;
@@ -210,9 +199,8 @@ static void a_request_that_has_ended_takes_no_capacity(void **state)
 	assert_false(w.clients[2].held || w.clients[2].http.dropping);
 }
 
-static void held_connections_leave_an_address_room_for_others(void **state)
+static void held_connections_leave_an_address_room_for_others(void **)
 {
-	(void)state;
 	w.settings.http.max_connections_per_ip = 80;
 	w.services.shard_count = 2;
 	for (unsigned i = 0; i < CLIENTS; i++)

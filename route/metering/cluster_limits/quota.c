@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 #include <xxhash.h>
 
@@ -470,7 +471,7 @@ static void print_metrics(void *context, struct text *text)
 	};
 	const void *base = context;
 
-	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, countof(rows));
 }
 
 struct quota *quota_open(

@@ -128,11 +128,10 @@ void escrow_raise_alerts(struct escrow_account *account)
 		report(account, BUDGET_FULL);
 }
 
-void escrow_on_alert(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+void escrow_on_alert(struct escrow_account *account, struct escrow_holder *, const struct escrow_message *message)
 {
 	struct escrow_message alert = *message;
 
-	(void)from;
 	if (!escrow_may_mint(account->escrow, account->workspace) ||
 		told_marks(account, message->limit) & message->flags)
 		return;

@@ -1,5 +1,7 @@
 #include "route/metering/escrow/formats.h"
 
+#include <stdcountof.h>
+
 enum { DAY_MAX = 49000, AMOUNTS_MAX = 10 }; /* a record's expiry, in seconds, has 32 bits */
 
 /* The offsets of the amounts that are sent. A 0 ends each list. */
@@ -24,7 +26,7 @@ static const struct form {
 
 static const struct form *form_of(unsigned type)
 {
-	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
+	for (size_t i = 0; i < countof(forms); i++)
 		if (forms[i].type == type)
 			return &forms[i];
 	return NULL;

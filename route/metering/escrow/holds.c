@@ -407,14 +407,13 @@ static void replace_earlier(struct escrow *escrow, struct escrow_hold earlier)
 	}
 }
 
-void escrow_hold_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+void escrow_hold_changed(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct escrow *escrow = context;
 	const struct trie *own = &escrow->holds.own;
 	struct unpacker id = unpacker_over(record->id);
 	struct escrow_hold hold;
 
-	(void)before;
 	if (record->id.size == ID_BYTES_MAX && unpack_u64(&id) == escrow->self) /* it is back after a forfeit */
 		for (const struct trie_entry *at = trie_first(own); at; at = trie_after(own, at->name))
 			plan_write(escrow, at->value);

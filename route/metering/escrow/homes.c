@@ -141,7 +141,7 @@ static bool replaces(const struct escrow_term *term, const struct escrow_term *k
 	return term->accepted != known->accepted ? term->accepted : term->guarded && !known->guarded;
 }
 
-void escrow_home_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+void escrow_home_changed(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct escrow *escrow = context;
 	struct unpacker name = unpacker_over(record->id);
@@ -149,7 +149,6 @@ void escrow_home_changed(void *context, const struct gossip_record *record, cons
 	struct escrow_workspace *workspace;
 	struct escrow_term term;
 
-	(void)before;
 	if (id == SEED_RECORD || !escrow_home_read(record->value, &consent, &term))
 		return;
 	workspace = escrow_workspace_of(escrow, id);

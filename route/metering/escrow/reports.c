@@ -51,7 +51,7 @@ int64_t escrow_reported_spend(const struct escrow *escrow, const struct gossip_r
 }
 
 /* Handles another node's report of its spend. A report that comes before its row is read together with that. */
-void escrow_spend_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+void escrow_spend_changed(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	const struct escrow *escrow = context;
 	const struct escrow_id id = read_id(record->id);
@@ -59,7 +59,6 @@ void escrow_spend_changed(void *context, const struct gossip_record *record, con
 	const struct gossip_record *rights =
 		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&id, bytes), record->origin);
 
-	(void)before;
 	if (rights)
 		escrow_rights_changed(context, rights, rights);
 }

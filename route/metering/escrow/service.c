@@ -454,10 +454,8 @@ static void on_drain(void *context)
 		escrow_set_phase(service->escrow, ESCROW_DRAINING);
 }
 
-static void read_nothing(struct store_work *work, struct kv *kv)
+static void read_nothing(struct store_work *, struct kv *)
 {
-	(void)work;
-	(void)kv;
 }
 
 static void on_last_count(struct store_work *work)

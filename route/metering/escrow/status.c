@@ -7,6 +7,8 @@
  * home changes. The state is `unclaimed` before there is a home, `unreachable` while the acting one is down or unknown,
  * and `no_majority` at a home that reaches no majority of the voters.
  */
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "core/metrics_print.h"
 #include "route/cluster/problems.h"
@@ -119,5 +121,5 @@ void escrow_print_metrics(void *context, struct text *text)
 {
 	const void *base = escrow_metrics(escrow_of(context));
 
-	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, countof(rows));
 }

@@ -118,7 +118,7 @@ static void follow_reset(struct limit_book *book, struct slice id, uint64_t name
 	budget_states_take_reset(book, &reset); /* without memory, the next start takes it */
 }
 
-static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct unpacker reader = unpacker_over(record->value);
 	struct budget_span spans[BUDGET_WINDOWS];
@@ -126,7 +126,6 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	uint64_t name;
 	unsigned part;
 
-	(void)before;
 	if (!budget_record_id_read(record->id, &name, &part))
 		return;
 	if (part != BUDGET_PART_CALENDAR)
@@ -235,9 +234,8 @@ static void on_tick(void *context)
 	answer_resets(book, false);
 }
 
-static bool on_stop(void *context, enum cluster_stop why)
+static bool on_stop(void *context, enum cluster_stop)
 {
-	(void)why;
 	answer_resets(context, true);
 	return true;
 }

@@ -1,5 +1,7 @@
 #include "route/metering/limits/gauges.h"
 
+#include <stdcountof.h>
+
 #include "route/metering/limits/bind.h"
 #include "route/metering/money/budget_report.h"
 
@@ -19,9 +21,8 @@ struct printing {
 	bool truncated;
 };
 
-static int64_t limit_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
+static int64_t limit_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t)
 {
-	(void)moment;
 	return scope->limits_nusd[window];
 }
 
@@ -80,7 +81,7 @@ void limit_gauges_print(const struct limit_table *table, uint32_t moment, struct
 			budget_remaining_nusd}};
 	struct printing printing;
 
-	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
+	for (size_t i = 0; i < countof(gauges); i++) {
 		printing = (struct printing){.gauge = &gauges[i], .text = text, .moment = moment};
 		metrics_print_head(text, gauges[i].name, METRICS_GAUGE, gauges[i].help);
 		print_owners(&printing, &table->subjects, LIMIT_WORKSPACE, BUDGET_WORKSPACE);

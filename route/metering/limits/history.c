@@ -201,7 +201,7 @@ static void add_call(struct reading *reading, enum limit_place place, struct sli
  * Counts a receipt in the rate limits of all its scopes. A receipt does not say when its call was admitted, so the call
  * counts from its first content on.
  */
-static int add_receipt(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+static int add_receipt(void *context, uint64_t, struct slice, const struct receipt *receipt)
 {
 	struct reading *reading = context;
 	uint64_t wall_ns = receipt->wall_ns + (receipt->ttft_ns ? receipt->ttft_ns : receipt->latency_ns);
@@ -209,8 +209,6 @@ static int add_receipt(void *context, uint64_t block, struct slice record, const
 	bool counts = receipt->provider.data && receipt->api != API_BATCH; /* an answer from the cache has one too */
 	bool clock_was_wrong = wall_ns > reading->time.wall_ns + LIMIT_MINUTE_NS;
 
-	(void)block;
-	(void)record;
 	if (counts && age_ns < LIMIT_MINUTE_NS && !clock_was_wrong) {
 		reading->second = (reading->time.now_ns - MIN(age_ns, reading->time.now_ns)) / NS_PER_S;
 		reading->tokens = receipt->prompt_tokens + receipt->completion_tokens;

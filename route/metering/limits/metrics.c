@@ -1,4 +1,6 @@
 /* The metrics of limits and budgets as Prometheus text. */
+#include <stdcountof.h>
+
 #include "route/metering/limits/limits.h"
 #include "route/metering/limits/unaccounted.h"
 
@@ -62,7 +64,7 @@ static void print_unaccounted(const struct limit_book *book, struct text *text)
 
 void limit_metrics_print(struct metrics_shards shards, const struct limit_book *book, struct text *text)
 {
-	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, shards, rows, countof(rows));
 	print_budget_refusals(shards, text);
 	print_unaccounted(book, text);
 }

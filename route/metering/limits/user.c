@@ -281,9 +281,8 @@ static void bind_at_thread(struct letter *message)
 		shard_send(opening->shard, message, on_opened, opening->binding_thread);
 }
 
-static int commit_only(struct records_work *commit)
+static int commit_only(struct records_work *)
 {
-	(void)commit;
 	return 0;
 }
 

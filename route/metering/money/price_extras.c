@@ -1,6 +1,8 @@
 /* See price_extras.h. A key that occurs twice counts both times, because providers differ in which one they read. */
 #include "route/metering/money/price_extras.h"
 
+#include <stdcountof.h>
+
 #include "route/metering/money/price.h"
 
 /* A member with this key asks for the extra if it is a string with this prefix or, if there is no prefix, an object. */
@@ -58,7 +60,7 @@ static uint32_t read_signs(const struct json_parser *json, struct slice key, jso
 		return may_be_priority(json, value) ? PRICE_EXTRA_PRIORITY : 0;
 	if (slice_equal(key, SLICE("responseModalities")))
 		return may_ask_for_sound(json, value) ? PRICE_EXTRA_AUDIO : 0;
-	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {
+	for (const struct sign *sign = signs; sign < signs + countof(signs); sign++) {
 		if (!slice_equal(key, sign->key) ||
 			json_type(json, value) != (sign->prefix.size ? JSON_STRING : JSON_OBJECT))
 			continue;

@@ -13,6 +13,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -31,7 +32,7 @@ static const struct {
 	{DIMENSION_MODEL, COUNTER_MODEL}, {DIMENSION_PROVIDER, COUNTER_PROVIDER},
 	{DIMENSION_ERROR_CODE, COUNTER_ERROR_CODE}, {DIMENSION_RUN, COUNTER_RUN}};
 
-enum { FILTERS = sizeof(filters) / sizeof(filters[0]) };
+enum { FILTERS = countof(filters) };
 enum { CLOCK_OFFSET_S_MAX = 300 }; /* between the time of a node's records and that of its calls */
 
 /* ---- on the store's reader ---- */
@@ -50,17 +51,15 @@ static bool is_within_bounds(const struct summing *summing, struct slice name)
 	return bounds_cover(summing->query->filter.bounds, workspace, name);
 }
 
-static int find_within_bounds(void *summing, struct slice name, const struct counter *counter)
+static int find_within_bounds(void *summing, struct slice name, const struct counter *)
 {
-	(void)counter;
 	return is_within_bounds(summing, name);
 }
 
-static int find_name(void *wanted, struct slice name, const struct counter *counter)
+static int find_name(void *wanted, struct slice name, const struct counter *)
 {
 	const char *last_part = memrchr(name.data, '\0', name.size);
 
-	(void)counter;
 	return slice_equal(
 		last_part ? slice_after(name, (size_t)(last_part - name.data) + 1) : name, *(struct slice *)wanted);
 }
@@ -155,9 +154,8 @@ static uint32_t usable_rows(const struct store_query *query)
 	return 1u << COUNTER_TEAM | (query->filter.bounds->of_teams ? 0 : of_workspaces);
 }
 
-static int count_to_tags_max(void *count, struct slice name, const struct counter *counter)
+static int count_to_tags_max(void *count, struct slice, const struct counter *)
 {
-	(void)name, (void)counter;
 	return ++*(unsigned *)count == WORKSPACE_TAGS_MAX;
 }
 

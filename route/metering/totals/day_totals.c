@@ -292,9 +292,8 @@ int node_day_each(
 	return rc;
 }
 
-static int find_any(void *context, struct slice name, const struct counter *counter)
+static int find_any(void *, struct slice, const struct counter *)
 {
-	(void)context, (void)name, (void)counter;
 	return 1;
 }
 

@@ -65,7 +65,7 @@ void totals_forget_sums(struct totals *totals)
  * Notes a node's new record, and drops the sums that it outdates. What a restored store has inherited comes off the
  * part of another node, whose sums then change too.
  */
-static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct totals *totals = context;
 	struct totals_node *node = node_of(totals, record->origin);
@@ -75,7 +75,6 @@ static void on_record(void *context, const struct gossip_record *record, const s
 	bool may_be_inherited = false;
 
 	assert_on_shard(cluster_thread(totals->cluster));
-	(void)before;
 	/* A record is synced before it is sent, so no crash loses one that a peer can bring back. */
 	if (node == totals->nodes && cluster_speaks(totals->cluster))
 		totals_note_rollback(totals);

@@ -10,6 +10,7 @@
 #include "route/routing/deployments/peers.h"
 #include "route/control/access/lockout.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -219,7 +220,7 @@ static void print_metrics(void *context, struct text *text)
 	};
 	const void *base = context;
 
-	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, countof(rows));
 }
 
 struct cluster_hints *cluster_hints_open(

@@ -53,12 +53,11 @@ static void on_head(struct http_call *call)
 	post->retry_after_s = retry_after_read(call->head, shard_wall_ns(&post->courier->shard));
 }
 
-static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
+static void on_data(struct http_call *call, struct slice data, struct buffer *)
 {
 	struct post *post = container_of(call, struct post, call);
 	struct text *answer = &post->answer;
 
-	(void)buffer;
 	if (!post->keeps_answer)
 		return;
 	answer->full |= !ARRAY_RESERVE(answer->data, answer->capacity, answer->size + data.size);
@@ -75,12 +74,11 @@ static void on_end(struct http_call *call)
 		end(post);
 }
 
-static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice)
 {
 	struct post *post = container_of(call, struct post, call);
 	struct text cause = text_over(post->proxy_failure, sizeof(post->proxy_failure) - 1);
 
-	(void)detail;
 	if (call->failed_proxy)
 		http_proxy_describe_failure(&cause, call->failed_proxy, error, call->proxy_status);
 	post->proxy_failure[cause.size] = '\0';

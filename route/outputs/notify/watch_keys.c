@@ -5,6 +5,7 @@
 #include "route/control/tenancy/personal_use.h"
 #include "route/outputs/notify/alert.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -24,7 +25,7 @@ static unsigned stage_of(uint64_t until_ns, uint64_t now_ns)
 	static const uint64_t stages[] = {7 * NS_PER_DAY, NS_PER_DAY};
 	unsigned stage = 0;
 
-	while (stage < sizeof(stages) / sizeof(stages[0]) && until_ns > now_ns && until_ns - now_ns <= stages[stage])
+	while (stage < countof(stages) && until_ns > now_ns && until_ns - now_ns <= stages[stage])
 		stage++;
 	return stage;
 }

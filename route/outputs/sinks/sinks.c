@@ -8,6 +8,7 @@
 #include "route/outputs/sinks/sender.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -283,7 +284,7 @@ void sinks_print_metrics(const struct sinks *sinks, const struct settings *curre
 	};
 	const struct telemetry_settings *settings = &current->telemetry;
 
-	for (size_t r = 0; settings->sink_count && r < sizeof(rows) / sizeof(rows[0]); r++) {
+	for (size_t r = 0; settings->sink_count && r < countof(rows); r++) {
 		metrics_print_head(text, rows[r].name, rows[r].type, rows[r].help);
 		for (unsigned i = 0; i < settings->sink_count; i++)
 			metrics_print_labelled(

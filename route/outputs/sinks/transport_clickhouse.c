@@ -23,6 +23,7 @@
 #include "store/receipt_reference.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -121,7 +122,7 @@ static const char *column_type(const struct reference_row *field)
 		{"number", "Decimal(19, 9)"}, {"number or null", "Nullable(Decimal(19, 9))"},
 		{"object of integers", "Map(" NAME ", UInt64)"}, {"object of strings", "Map(" NAME ", String)"}};
 
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	for (size_t i = 0; i < countof(types); i++)
 		if (strcmp(field->format->type, types[i].json) == 0)
 			return types[i].column;
 	return field->format->items || strstr(field->path, "request_id") ? TEXT : NAME;

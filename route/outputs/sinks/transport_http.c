@@ -46,12 +46,10 @@ static void free_transport(struct transport *transport)
 	free(http_of(transport));
 }
 
-struct transport *transport_http_make(
-	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
+struct transport *transport_http_make(const struct sink_settings *, struct sink_home *, char *why, size_t why_bytes)
 {
 	struct http_transport *http = calloc(1, sizeof(*http));
 
-	(void)settings, (void)home;
 	snprintf(why, why_bytes, "out of memory");
 	if (!http)
 		return NULL;

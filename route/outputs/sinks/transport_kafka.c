@@ -6,6 +6,7 @@
 #include "core/why.h"
 
 #include <librdkafka/rdkafka.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -47,11 +48,10 @@ static void close_producer(struct kafka_transport *kafka)
 
 /* ---- sending ---- */
 
-static void on_delivery(rd_kafka_t *producer, const rd_kafka_message_t *message, void *context)
+static void on_delivery(rd_kafka_t *, const rd_kafka_message_t *message, void *context)
 {
 	struct kafka_transport *kafka = context;
 
-	(void)producer;
 	kafka->unconfirmed--;
 	if (!message->err)
 		kafka->connection = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -59,11 +59,10 @@ static void on_delivery(rd_kafka_t *producer, const rd_kafka_message_t *message,
 		kafka->error = message->err;
 }
 
-static void on_error(rd_kafka_t *producer, int error, const char *reason, void *context)
+static void on_error(rd_kafka_t *, int error, const char *, void *context)
 {
 	struct kafka_transport *kafka = context;
 
-	(void)producer, (void)reason;
 	if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
 		kafka->connection = error;
 }
@@ -170,7 +169,7 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	rd_kafka_conf_set_error_cb(conf, on_error);
 	rd_kafka_conf_set_log_cb(conf, NULL); /* by default it bypasses the gateway's log for standard error */
-	return set_all(conf, own, sizeof(own) / sizeof(own[0]), why, why_bytes) &&
+	return set_all(conf, own, countof(own), why, why_bytes) &&
 	       (!settings->option_count || set_all(conf, settings->options, settings->option_count, why, why_bytes));
 }
 

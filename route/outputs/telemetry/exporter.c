@@ -9,6 +9,7 @@
 #include "tls/client.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -228,8 +229,7 @@ static void log_change(struct exporter *exporter, bool failed)
 
 	if (post->courier->log && failed != exporter->failing[exporter->signal])
 		log_say(post->courier->log, failed ? LOG_WARN : LOG_INFO,
-			failed ? "the OTLP export fails" : "the OTLP export works again", fields,
-			sizeof(fields) / sizeof(fields[0]));
+			failed ? "the OTLP export fails" : "the OTLP export works again", fields, countof(fields));
 	exporter->failing[exporter->signal] = failed;
 }
 
@@ -262,7 +262,7 @@ static uint64_t take_rejection(struct exporter *exporter)
 
 	if (post->courier->log && rejects && !exporter->rejecting[exporter->signal])
 		log_say(post->courier->log, LOG_WARN, "the OTLP receiver reports a partial success", fields,
-			sizeof(fields) / sizeof(fields[0]));
+			countof(fields));
 	exporter->rejecting[exporter->signal] = rejects;
 	return MIN(rejection.count, exporter->span_count);
 }

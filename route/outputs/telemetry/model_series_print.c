@@ -1,6 +1,8 @@
 /* The series of model_series.h as Prometheus text. */
 #include "route/outputs/telemetry/model_series.h"
 
+#include <stdcountof.h>
+
 #include "core/metrics_print.h"
 
 enum { BOUND_BYTES = 32 };
@@ -76,10 +78,8 @@ static void print_first_token(const struct printing *p)
 }
 
 #define MEMBERS(first, last)                                                                                           \
-	{                                                                                                              \
-		offsetof(struct series_figures, first),                                                                \
-			offsetof(struct series_figures, last) + sizeof(((struct series_figures *)0)->last)             \
-	}
+	{offsetof(struct series_figures, first),                                                                       \
+		offsetof(struct series_figures, last) + sizeof(((struct series_figures *)0)->last)}
 
 static const struct family {
 	const char *name;
@@ -126,8 +126,7 @@ void model_series_print(const struct model_series *series, struct text *promethe
 	char memory[7 * SERIES_NAME_BYTES]; /* two names, each byte escaped to three at most */
 	char bounds[SERIES_BUCKETS][BOUND_BYTES];
 
-	for (const struct family *family = families; family < families + sizeof(families) / sizeof(families[0]);
-		family++) {
+	for (const struct family *family = families; family < families + countof(families); family++) {
 		struct printing p = {.text = prometheus, .family = slice_of_string(family->name)};
 		const struct series_name *name;
 

@@ -1,5 +1,7 @@
 #include "route/outputs/telemetry/otlp.h"
 
+#include <stdcountof.h>
+
 #include "core/version.h"
 #include "route/outputs/telemetry/protobuf.h"
 
@@ -75,7 +77,7 @@ void otlp_write_resource(
 		{"host.name", node}};
 
 	add_text(out, RESOURCE_ATTRIBUTES, "service.name", slice_of_string(settings->service_name));
-	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
+	for (size_t i = 0; i < countof(own); i++)
 		if (!names_attribute(settings, own[i].key))
 			add_text(out, RESOURCE_ATTRIBUTES, own[i].key, own[i].value);
 	for (unsigned i = 0; i < settings->resource_attribute_count; i++) {
@@ -197,7 +199,7 @@ static void add_span_attributes(struct text *out, const struct span *span)
 	for (unsigned i = 0; i < SPAN_TEXTS; i++)
 		if (span->texts[i].size)
 			add_span_text(out, i, span_text(span, i));
-	for (size_t i = 0; i < sizeof(number_names) / sizeof(number_names[0]); i++)
+	for (size_t i = 0; i < countof(number_names); i++)
 		if (span->numbers[number_names[i].number] ||
 			(number_names[i].number == SPAN_ATTEMPT_NUSD && span->priced))
 			add_span_number(out, &number_names[i], span->numbers[number_names[i].number]);
@@ -360,7 +362,7 @@ void otlp_add_metrics(
 {
 	struct points points = {.out = &request->body, .start_wall_ns = start_wall_ns, .wall_ns = wall_ns};
 
-	for (size_t i = 0; i < sizeof(instruments) / sizeof(instruments[0]); i++) {
+	for (size_t i = 0; i < countof(instruments); i++) {
 		points.instrument = &instruments[i];
 		add_metric(&points, series);
 	}

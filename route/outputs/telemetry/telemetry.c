@@ -5,6 +5,7 @@
 #include "core/version.h"
 #include "route/outputs/telemetry/live_feed.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 struct telemetry *telemetry_open(struct slice node, unsigned shard_count)
@@ -74,8 +75,7 @@ void telemetry_print(const struct telemetry *telemetry, struct text *prometheus)
 
 	metrics_print_head(prometheus, "tollgate_build_info", METRICS_GAUGE, "Always 1.");
 	metrics_print_labelled(prometheus, "tollgate_build_info", "version", tollgate_version, 1);
-	metrics_print_rows(
-		prometheus, (struct metrics_shards){.bases = &base, .count = 1}, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(prometheus, (struct metrics_shards){.bases = &base, .count = 1}, rows, countof(rows));
 	for (unsigned i = 0; i < telemetry->shard_count; i++) {
 		dropped += metric_get(&telemetry->spans[i].dropped);
 		messages_dropped += metric_get(&telemetry->spans[i].messages_dropped);

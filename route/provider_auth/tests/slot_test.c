@@ -53,13 +53,12 @@ static uint64_t check_read(struct token_slot *slot, struct arena_pool *pool)
 	return generation;
 }
 
-static void test_reading_beside_the_keeper(void **state)
+static void test_reading_beside_the_keeper(void **)
 {
 	struct token_slot *slot = calloc(1, sizeof(*slot));
 	struct arena_pool pool;
 	pthread_t renewal_thread;
 
-	(void)state;
 	arena_pool_init(&pool, 8);
 	write_generation(slot, 1);
 	assert_int_equal(pthread_create(&renewal_thread, NULL, write_all, slot), 0);
@@ -70,12 +69,11 @@ static void test_reading_beside_the_keeper(void **state)
 	free(slot);
 }
 
-static void test_failure_and_expiry(void **state)
+static void test_failure_and_expiry(void **)
 {
 	struct token_slot *slot = calloc(1, sizeof(*slot));
 	const struct token token = {.parts = {"key"}};
 
-	(void)state;
 	pthread_mutex_init(&slot->why_lock, NULL);
 	assert_false(token_slot_is_valid(slot, 1) || token_slot_is_down(slot, 1));
 	assert_true(token_slot_write(slot, &token, 10));
@@ -88,9 +86,8 @@ static void test_failure_and_expiry(void **state)
 	free(slot);
 }
 
-static void test_time_of_renewal(void **state)
+static void test_time_of_renewal(void **)
 {
-	(void)state;
 	assert_int_equal(token_renew_after_ns(3600 * NS_PER_S), 3300 * NS_PER_S);
 	assert_int_equal(token_renew_after_ns(400 * NS_PER_S), 200 * NS_PER_S);
 	assert_int_equal(token_renew_after_ns(5 * NS_PER_S), 2500 * NS_PER_MS);

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>
@@ -45,9 +46,8 @@ static const char *variable(const struct token_exchange_host *host, const char *
 }
 
 static int read_file(
-	const struct token_exchange_host *host, const char *path, struct config_memory *memory, struct slice *content)
+	const struct token_exchange_host *host, const char *path, struct config_memory *, struct slice *content)
 {
-	(void)memory;
 	*content = slice_of_string(variable(host, path));
 	return content->data ? 0 : -ENOENT;
 }
@@ -90,7 +90,7 @@ static void check_example(const struct example *example)
 }
 
 #define CHECK_ALL(examples)                                                                                            \
-	for (size_t i = 0; i < sizeof(examples) / sizeof((examples)[0]); i++)                                          \
+	for (size_t i = 0; i < countof(examples); i++)                                                                 \
 	check_example(&(examples)[i])
 
 #define OF(name, ...) .identity = {.given = true, .source = SOURCE_##name, __VA_ARGS__}
@@ -104,7 +104,7 @@ static void check_example(const struct example *example)
 	GOOGLE_FILE("{\"type\":\"external_account\",\"audience\":\"a\",\"subject_token_type\":\"t\","                  \
 		    "\"credential_source\":" source "}")
 
-static void test_addresses(void **state)
+static void test_addresses(void **)
 {
 	static const struct example examples[] = {
 		{OAUTH2, .expected = "asks POST id.example:443/?a=b$"},
@@ -126,11 +126,10 @@ static void test_addresses(void **state)
 			.expected = "asks POST oauth2.googleapis.com:443/token$"},
 	};
 
-	(void)state;
 	CHECK_ALL(examples);
 }
 
-static void test_files(void **state)
+static void test_files(void **)
 {
 	static const struct example examples[] = {
 		{KEY_FILE, .world = {"/key=\xef\xbb\xbf a b\r\n\n"}, .expected = "token a b for 0 s$"},
@@ -153,11 +152,10 @@ static void test_files(void **state)
 			.expected = "failed: the token file cannot be read: No such file or directory$"},
 	};
 
-	(void)state;
 	CHECK_ALL(examples);
 }
 
-static void test_refusals(void **state)
+static void test_refusals(void **)
 {
 	static const struct example examples[] = {
 		{OF(AWS), .expected = "no AWS credentials were found"},
@@ -209,7 +207,6 @@ static void test_refusals(void **state)
 		{OF(GOOGLE), .world = {POOL("7")}, .expected = "have no url"},
 	};
 
-	(void)state;
 	CHECK_ALL(examples);
 }
 
@@ -218,7 +215,7 @@ static void test_refusals(void **state)
 	.world = {AWS_WEB}, .responses = {{200, "<AccessKeyId>i</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"     \
 						"<SessionToken>t</SessionToken><Expiration>" time}}
 
-static void test_responses(void **state)
+static void test_responses(void **)
 {
 	static const struct example examples[] = {
 		{OAUTH2, BEARER(""), .expected = "token t for 0 s$"},
@@ -253,16 +250,14 @@ static void test_responses(void **state)
 			.expected = "status 403: AccessDenied$"},
 	};
 
-	(void)state;
 	CHECK_ALL(examples);
 }
 
-static void test_long_key(void **state)
+static void test_long_key(void **)
 {
 	static char entry[TOKEN_BYTES_MAX + 16] = "/key=";
 	struct example example = {KEY_FILE, .world = {entry}, .expected = "token kkk"};
 
-	(void)state;
 	memset(entry + strlen(entry), 'k', TOKEN_BYTES_MAX - TOKEN_PARTS);
 	check_example(&example);
 	entry[strlen(entry)] = 'k';

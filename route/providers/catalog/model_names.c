@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <stdcountof.h>
 #include <fnmatch.h>
 
 /* In these lists, "#" stands for a digit. */
@@ -154,7 +155,7 @@ static const char *catalog_provider_at(const char *host, const struct provider_k
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
 		if (kind->catalog_hosts && model_patterns_match(kind->catalog_hosts, host))
 			return kind->name;
-	for (size_t i = 0; i < sizeof(services) / sizeof(services[0]); i++)
+	for (size_t i = 0; i < countof(services); i++)
 		if (model_patterns_match(services[i].hosts, host) &&
 			(!services[i].kind || strcmp(services[i].kind, own->name) == 0))
 			return services[i].name;

@@ -2,9 +2,8 @@
 
 #include "core/json_write.h"
 
-static void print_error(const struct api_error *error, struct slice request_id, struct text *json)
+static void print_error(const struct api_error *error, struct slice, struct text *json)
 {
-	(void)request_id;
 	text_append(json, "{\"schemas\":[\"urn:ietf:params:scim:api:messages:2.0:Error\"],\"status\":\"", error->status,
 		"\"");
 	if (error->kind.size)

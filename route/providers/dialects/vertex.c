@@ -5,6 +5,7 @@
 #include "route/providers/dialects/upstream.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 static const char *location_of(const struct provider_settings *provider)
 {
@@ -122,7 +123,7 @@ static struct slice beta_at_vertex(struct slice beta)
 
 	while (slice_starts_with(beta, SLICE(" ")))
 		beta = slice_after(beta, 1);
-	for (size_t i = 0; i < sizeof(betas) / sizeof(betas[0]); i++)
+	for (size_t i = 0; i < countof(betas); i++)
 		if (slice_starts_with(beta, betas[i].start))
 			return betas[i].sent;
 	return beta;
@@ -172,10 +173,9 @@ static struct slice write_version(const struct json_parser *p, const struct api_
 }
 
 /* The path names the model, so the version takes its place in the body. */
-static void edit_call(const struct json_parser *p, const struct api_request *request, struct slice model_json,
-	char *added, struct json_edits *edits)
+static void edit_call(const struct json_parser *p, const struct api_request *request, struct slice, char *added,
+	struct json_edits *edits)
 {
-	(void)model_json;
 	json_rename(edits, p, request->model_value, SLICE("\"anthropic_version\""));
 	anthropic_edit_request(p, request, write_version(p, request, "", added, edits), NULL, edits);
 }

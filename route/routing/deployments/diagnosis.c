@@ -1,5 +1,7 @@
 #include "route/routing/deployments/diagnosis.h"
 
+#include <stdcountof.h>
+
 #include "core/text.h"
 
 #define FALL_BACK "Look at its status page, and give the models a fallback at another provider."
@@ -42,7 +44,7 @@ const char *diagnosis_advice(const struct deployment_error *error)
 {
 	if (error->lacks_credit)
 		return "The account at the provider has no credit left, or has reached its spending limit. Add credit there, or raise that limit.";
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		if (slice_lists(slice_of_string(rows[i].kinds), ' ', slice_of_string(error->kind)) &&
 			(!rows[i].status || rows[i].status == error->status))
 			return rows[i].advice;

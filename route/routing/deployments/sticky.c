@@ -1,5 +1,7 @@
 #include "route/routing/deployments/sticky.h"
 
+#include <stdcountof.h>
+
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
 
@@ -72,7 +74,7 @@ static bool has_mark(struct slice body)
 		SLICE_INIT("encrypted_content\""), SLICE_INIT("ignature\""), SLICE_INIT("\"redacted_thinking\""),
 		SLICE_INIT("\"rs_")};
 
-	for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
+	for (size_t i = 0; i < countof(marks); i++)
 		if (search_word(body, marks[i]))
 			return true;
 	return false;
@@ -96,7 +98,7 @@ bool sticky_is_foreseen(const struct json_parser *json, json_ref messages)
 
 	if (json_document(json).size >= CACHED_BYTES_MIN)
 		return true;
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+	for (size_t i = 0; i < countof(fields); i++)
 		if (json_member(json, 0, fields[i]) != JSON_NONE)
 			return true;
 	return sticky_is_needed(json, messages);

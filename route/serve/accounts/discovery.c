@@ -8,6 +8,8 @@
  */
 #include "route/serve/accounts/flow.h"
 
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "route/control/tenancy/keys.h"
 #include "route/settings/webhook_rule.h"
@@ -380,7 +382,7 @@ static const char *choose_scope(struct flow *flow, json_ref document)
 	if (flow->exchange.credential->identity.scope)
 		return flow->exchange.credential->identity.scope;
 	account_add_scope(&scope, slice_of_string(flow->scope));
-	for (size_t i = 0; i < sizeof(flow->more_scope) / sizeof(flow->more_scope[0]); i++)
+	for (size_t i = 0; i < countof(flow->more_scope); i++)
 		account_add_scope(&scope, slice_of_string(flow->more_scope[i]));
 	if (scope.size && lists(flow, document, "scopes_supported", "offline_access"))
 		account_add_scope(&scope, SLICE("offline_access"));
@@ -465,12 +467,11 @@ static const char *challenge_parameter(struct flow *flow, const struct http_head
 	return value[0] ? value : NULL;
 }
 
-static bool read_challenge(struct flow *flow, const struct http_head *head, struct slice body)
+static bool read_challenge(struct flow *flow, const struct http_head *head, struct slice)
 {
 	const struct slice known = SLICE("/.well-known/oauth-protected-resource");
 	const char *url = flow->server->url, **next = flow->urls;
 
-	(void)body;
 	flow->scope = challenge_parameter(flow, head, SLICE("scope="));
 	*next = challenge_parameter(flow, head, SLICE("resource_metadata="));
 	next += *next != NULL;

@@ -25,13 +25,12 @@ enum { PUBLISHED_A_TICK = 256 };
 /* ---- records ---- */
 
 /* A node empties its own record once another's is newer, since the old one holds tokens. */
-static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct accounts *accounts = context;
 	struct cluster *cluster = accounts->services->cluster;
 	const struct gossip_record *own;
 
-	(void)before;
 	assert_on_shard(cluster_thread(cluster));
 	account_merge(accounts, record->id, record->value); /* without memory, the next round brings it */
 	if (!cluster_speaks(cluster))
@@ -82,9 +81,8 @@ static void on_tick(void *context)
 	pthread_mutex_unlock(&accounts->lock);
 }
 
-static bool on_stop(void *context, enum cluster_stop why)
+static bool on_stop(void *context, enum cluster_stop)
 {
-	(void)why;
 	on_tick(context);
 	return true;
 }

@@ -414,14 +414,13 @@ struct loading {
 	int result;
 };
 
-static bool load_row(void *context, struct slice id, struct slice empty)
+static bool load_row(void *context, struct slice id, struct slice)
 {
 	struct loading *loading = context;
 	char *value;
 	size_t size;
 	int rc = records_read_sealed(loading->accounts->services->store, SEALED_OWNER, id, &value, &size);
 
-	(void)empty;
 	if (rc == 0) {
 		rc = merge(loading->accounts, id, slice_of(value, size), FROM_STORE) ? 0 : -ENOMEM;
 		sealed_free(value, size);

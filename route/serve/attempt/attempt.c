@@ -595,11 +595,10 @@ static void take_failure(struct attempt *attempt, enum http_failure failure, int
 	attempt_report(attempt);
 }
 
-static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice)
 {
 	struct attempt *attempt = http->user;
 
-	(void)detail;
 	attempt->connection.in_use = false;
 	if (attempt->connection.pauses & PAUSE_OFFLOAD)
 		attempt->postponed = (struct attempt_postponed){.failed = true, .failure = failure, .error = error};

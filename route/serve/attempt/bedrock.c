@@ -1,5 +1,7 @@
 #include "route/serve/attempt/bedrock.h"
 
+#include <stdcountof.h>
+
 #include "core/log.h"
 #include "proto/llm/bedrock/invoke.h"
 #include "route/serve/attempt/client_headers.h"
@@ -116,5 +118,5 @@ void bedrock_warn_of_second_way(const struct attempt *attempt)
 
 	if (log && !atomic_exchange(&deployment->warned_of_second_way, true))
 		log_say(log, LOG_WARN, attempt->candidate->deployment->bedrock.plain_model ? of_profile : of_api,
-			fields, sizeof(fields) / sizeof(fields[0]));
+			fields, countof(fields));
 }

@@ -27,9 +27,8 @@ static bool loses_own_items(const struct attempt *attempt, const struct chat *ch
 	return chat->compacts;
 }
 
-static void note_side_call(void *context, const struct side_call *side)
+static void note_side_call(void *context, const struct side_call *)
 {
-	(void)side;
 	*(bool *)context = true;
 }
 

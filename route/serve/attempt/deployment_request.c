@@ -1,5 +1,7 @@
 #include "route/serve/attempt/deployment_request.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/log.h"
 
@@ -67,7 +69,7 @@ static bool may_keep_words(const struct failure *failure)
 
 	if (failure->kind != FAILURE_CREDENTIAL)
 		return failure->kind == FAILURE_MODEL_GONE;
-	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+	for (size_t i = 0; i < countof(signs); i++)
 		if (opening.size && slice_contains(opening, slice_of_string(signs[i])))
 			return true;
 	return failure_status(failure) != 403;

@@ -4,6 +4,7 @@
 #include "proto/http/client.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 static_assert((int)FAILURE_TOTAL_TIMEOUT == (int)HTTP_FAILURE_TOTAL_TIMEOUT, "the HTTP client's failures come first");
 
@@ -77,7 +78,7 @@ enum failure_kind failure_kind_of_status(unsigned status)
 		{429, FAILURE_RATE_LIMITED}, {408, FAILURE_STATUS_TIMEOUT}, {504, FAILURE_STATUS_TIMEOUT},
 		{503, FAILURE_OVERLOADED}, {529, FAILURE_OVERLOADED}};
 
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		if (rows[i].status == status)
 			return rows[i].kind;
 	return FAILURE_STATUS;

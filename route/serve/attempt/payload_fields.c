@@ -11,6 +11,7 @@
 #include "route/serve/request/route.h"
 
 #include <math.h>
+#include <stdcountof.h>
 
 enum { PATH_BYTES = 256, MESSAGE_BYTES = PATH_BYTES + 96 };
 
@@ -159,7 +160,7 @@ static bool read_member(struct payload *payload, json_ref value, struct api_erro
 {
 	struct slice name = json_key(payload->json, value);
 
-	for (size_t i = 0; i < sizeof(count_fields) / sizeof(count_fields[0]); i++)
+	for (size_t i = 0; i < countof(count_fields); i++)
 		if (slice_equal(name, count_fields[i].name))
 			return read_count(payload, &count_fields[i], value, refusal);
 	if (member_is_litellms(name) || slice_equal(name, SLICE("metadata")))
@@ -178,7 +179,7 @@ static __attribute__((noinline)) bool read_gemini_counts(struct payload *payload
 		{SLICE_INIT("maxOutputTokens"), false, IN(GEMINI)}, {SLICE_INIT("candidateCount"), true, 0}};
 	json_ref options = json_member(payload->json, 0, SLICE("generationConfig"));
 
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+	for (size_t i = 0; i < countof(fields); i++) {
 		json_ref value = json_member(payload->json, options, fields[i].name);
 
 		if (value != JSON_NONE && !read_count(payload, &fields[i], value, refusal))
@@ -227,7 +228,7 @@ int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct 
 	text_u64(&lowered, tokens);
 	if (lowered.full)
 		return -ENOMEM;
-	for (size_t i = 0; i < sizeof(count_fields) / sizeof(count_fields[0]); i++) {
+	for (size_t i = 0; i < countof(count_fields); i++) {
 		json_ref value = count_fields[i].answers ? JSON_NONE : json_member(json, 0, count_fields[i].name);
 		double number;
 

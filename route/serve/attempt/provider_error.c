@@ -15,6 +15,7 @@
 #include "route/serve/attempt/token.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 /* If client and provider use the same API, a rejection of up to MEMBERS_BYTES_MAX keeps the provider's own fields. */
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024, REASON_WAIT_S = 2 };
@@ -142,7 +143,7 @@ static bool refuses_for_all(const struct attempt *attempt, const struct provider
 	if (attempt->payload->own_credential.data || slice_contains(body, added_members[member].name) ||
 		slice_contains(body, SLICE("\\u00"))) /* an escape can spell the name */
 		return false;
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+	for (size_t i = 0; i < countof(words); i++)
 		if (slice_contains(error->message, slice_of_string(words[i])))
 			return true;
 	return false;
@@ -153,7 +154,7 @@ static bool leave_out_added(struct attempt *attempt, const struct provider_error
 {
 	unsigned added = added_options(attempt) & ~(unsigned)attempt->left_out;
 
-	for (size_t i = 0; i < sizeof(added_members) / sizeof(added_members[0]); i++) {
+	for (size_t i = 0; i < countof(added_members); i++) {
 		struct slice name = added_members[i].name;
 		bool is_named = slice_contains(error->message, name) || slice_contains(error->param, name);
 

@@ -4,6 +4,8 @@
  * `choices[0].delta` of every chunk and take the answer's id from the first. So a report that comes before the answer
  * moves into its first chunk, and a later one passes as a chunk with an empty delta.
  */
+#include <stdcountof.h>
+
 #include "route/serve/attempt/internal.h"
 
 enum {
@@ -26,7 +28,7 @@ static bool says_something(const struct json_parser *json, json_ref member)
 
 	if (type == JSON_NULL || (type >= JSON_ARRAY && json_first(json, member) == JSON_NONE))
 		return false;
-	return !slices_contain(envelope, sizeof(envelope) / sizeof(envelope[0]), json_key(json, member));
+	return !slices_contain(envelope, countof(envelope), json_key(json, member));
 }
 
 /* Appends `"name":value,` for each member that says something, and counts them. */

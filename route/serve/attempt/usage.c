@@ -10,6 +10,7 @@
 #include "route/metering/money/sale.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 /* A stream's events have the member in the message or the response that they are about. */
@@ -18,7 +19,7 @@ static struct slice find_text(const struct json_parser *json, struct slice name,
 	static const struct slice holders[] = {SLICE_INIT("message"), SLICE_INIT("response")};
 	struct slice text = chat_member_text(json, 0, name);
 
-	for (size_t i = 0; !text.size && i < sizeof(holders) / sizeof(holders[0]); i++)
+	for (size_t i = 0; !text.size && i < countof(holders); i++)
 		text = chat_member_text(json, json_member(json, 0, holders[i]), name);
 	return text.size ? text : chat_member_text(json, 0, gemini_name);
 }
@@ -102,7 +103,7 @@ static uint64_t estimate_output(const struct attempt *attempt)
 	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt),
 		model->max_output_tokens, model->context_window};
 
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+	for (size_t i = 0; i < countof(limits); i++)
 		if (limits[i])
 			tokens = MIN(tokens, limits[i] * payload_answer_count(attempt->payload));
 	return tokens;

@@ -219,9 +219,8 @@ static bool book_line(struct poll *poll, struct slice line)
 
 static void read_next_file(struct poll *poll);
 
-static int do_nothing(struct records_work *work)
+static int do_nothing(struct records_work *)
 {
-	(void)work;
 	return 0;
 }
 

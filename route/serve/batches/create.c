@@ -113,9 +113,8 @@ enum call_step create_read(struct object_call *call)
 
 /* ---- the provider's response ---- */
 
-static enum call_step keep_error(struct object_call *call)
+static enum call_step keep_error(struct object_call *)
 {
-	(void)call;
 	return CALL_FAIL;
 }
 
@@ -324,9 +323,8 @@ static enum call_step ask_for_part(struct call *base)
 }
 
 /* The upload of an inline batch may wake the call during its pause. */
-static enum call_step keep_pausing(struct object_call *call)
+static enum call_step keep_pausing(struct object_call *)
 {
-	(void)call;
 	return CALL_WAIT;
 }
 

@@ -26,9 +26,8 @@ static const struct deployment_option *first_option(
 	return NULL;
 }
 
-static bool has_credential(const struct request *request, const struct deployment_option *option, const void *name)
+static bool has_credential(const struct request *, const struct deployment_option *option, const void *name)
 {
-	(void)request;
 	return option->provider->kind->batch_dialect &&
 	       slice_equal(slice_of_string(option->of->credential->name), *(const struct slice *)name);
 }
@@ -38,11 +37,10 @@ const struct deployment_option *credentials_find(const struct request *request, 
 	return first_option(request, has_credential, &credential, false);
 }
 
-static bool serves_as(const struct request *request, const struct deployment_option *option, const void *wanted)
+static bool serves_as(const struct request *, const struct deployment_option *option, const void *wanted)
 {
 	const struct deployment_option *like = wanted;
 
-	(void)request;
 	return option->model == like->model && option->of->credential == like->of->credential;
 }
 

@@ -4,6 +4,7 @@
 #include "proto/llm/known/tools.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { CUSTOM_ID_BYTES_MAX = 4096 };
 
@@ -17,7 +18,7 @@ bool envelope_find_api(struct slice url, enum api *api)
 
 	if (slice_starts_with(url, SLICE("/v1/"))) /* Azure's clients leave it out */
 		url = slice_after(url, strlen("/v1"));
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		*api = rows[i].api;
 		if (slice_equal(url, slice_of_string(rows[i].path)))
 			return true;

@@ -232,7 +232,7 @@ struct loading {
 	int err;
 };
 
-static bool load_job(void *context, struct slice id, struct slice row)
+static bool load_job(void *context, struct slice, struct slice row)
 {
 	struct loading *loading = context;
 	const struct worker *worker = &loading->jobs->calls->worker;
@@ -240,7 +240,6 @@ static bool load_job(void *context, struct slice id, struct slice row)
 	struct job_record record;
 	struct job *job;
 
-	(void)id;
 	if (!job_record_decode(row, &record) || record.workspace.size >= sizeof(workspace)) {
 		loading->err = -EIO;
 		return false;

@@ -4,6 +4,7 @@
 #include "route/metering/money/price.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <xxhash.h>
 
 enum { ROW_VERSION = 1, FRAME_BYTES = 384 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYTES_MAX };
@@ -13,7 +14,7 @@ enum { ROW_VERSION = 1, FRAME_BYTES = 384 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYT
 static const size_t texts[] = {AT(workspace), AT(team), AT(key_id), AT(user), AT(tags), AT(credential),
 	AT(input_file_id), AT(batch_id), AT(mixed)};
 
-enum { TEXT_COUNT = sizeof(texts) / sizeof(texts[0]) };
+enum { TEXT_COUNT = countof(texts) };
 
 static struct slice text_at(const struct job_record *record, unsigned index)
 {
@@ -151,10 +152,7 @@ bool job_record_decode(struct slice row, struct job_record *record)
 
 /* ---- prices ---- */
 
-#define PART(member)                                                                                                   \
-	{                                                                                                              \
-		offsetof(struct price_settings, member), sizeof(((struct price_settings *)0)->member)                  \
-	}
+#define PART(member) {offsetof(struct price_settings, member), sizeof(((struct price_settings *)0)->member)}
 
 /* In the order in which they are stored, so a new one goes to the end. */
 static const struct {
@@ -168,7 +166,7 @@ static const struct {
 	PART(image.cached_input_pusd), PART(image.output_pusd), PART(web_search_nusd), PART(has_web_search),
 	PART(incomplete), PART(from_catalog), PART(cache_write_12h_pusd), PART(above_cache_write_12h_pusd)};
 
-enum { PRICE_PARTS = sizeof(price_parts) / sizeof(price_parts[0]), PRICE_BYTES = PRICE_PARTS * PACK_VARINT_BYTES_MAX };
+enum { PRICE_PARTS = countof(price_parts), PRICE_BYTES = PRICE_PARTS * PACK_VARINT_BYTES_MAX };
 
 static_assert(sizeof(struct price_settings) == 248, "a new rate needs a place in price_parts");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "a short part is the low end of a number");

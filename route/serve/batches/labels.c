@@ -9,9 +9,8 @@
 
 enum { EXTENSION_BYTES_MAX = sizeof(".jsonl") - 1 };
 
-static enum call_step go_on(struct call *base)
+static enum call_step go_on(struct call *)
 {
-	(void)base;
 	return CALL_NEXT;
 }
 

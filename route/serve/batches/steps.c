@@ -174,9 +174,8 @@ static bool may_wait_for_money(const struct call *base)
 	return base->request->status != STATUS_CLIENT_GONE;
 }
 
-static void settle(struct call *base, struct limit_use *use)
+static void settle(struct call *base, struct limit_use *)
 {
-	(void)use;
 	create_release(object_call_of(base));
 }
 
@@ -268,10 +267,8 @@ static void on_head(struct request *request)
 }
 
 #define ROUTE(method, path, what, action, ...)                                                                         \
-	{                                                                                                              \
-		HTTP_##method, SLICE_INIT(path), ACCESS_KEY, SCOPE_##what,                                             \
-			.subject = API_##what, .verb = action, .begin = on_head, .handle = on_body_end, __VA_ARGS__    \
-	}
+	{HTTP_##method, SLICE_INIT(path), ACCESS_KEY, SCOPE_##what, .subject = API_##what, .verb = action,             \
+		.begin = on_head, .handle = on_body_end, __VA_ARGS__}
 
 static const struct route routes[] = {
 	ROUTE(POST, "/v1/files", FILES, UPLOAD, .streams = true),

@@ -107,15 +107,13 @@ enum call_step step_after_await(struct call *call)
 	return call->after_await;
 }
 
-enum call_step step_wait(struct call *call)
+enum call_step step_wait(struct call *)
 {
-	(void)call;
 	return CALL_WAIT;
 }
 
-enum call_step step_go_on(struct call *call)
+enum call_step step_go_on(struct call *)
 {
-	(void)call;
 	return CALL_NEXT;
 }
 

@@ -1,6 +1,8 @@
 /* Asks the hooks about a request or a response, one after the other: see guard.h. */
 #include "route/serve/call/guard_turn.h"
 
+#include <stdcountof.h>
+
 #include <sys/param.h>
 
 enum { FINDINGS_COST_FACTOR = 8 }; /* hiding what a service has found costs more than a search of the gateway's */
@@ -24,7 +26,7 @@ static struct slice write_facts(struct call *call)
 	};
 	struct text body = {0};
 
-	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
+	for (size_t i = 0; i < countof(facts); i++) {
 		guard_add(guard, &body, facts[i][0]);
 		if (facts[i][1].data)
 			guard_add_quoted(guard, &body, facts[i][1]);

@@ -10,6 +10,7 @@
 #include "route/serve/call/money_wait.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 /* ---- which limits apply: these return NULL when out of memory ---- */
 
@@ -230,7 +231,7 @@ static void report_overrun(const struct call *call)
 	metric_add(&request->worker->limits->metrics.budget_overruns, 1);
 	if (request->worker->log)
 		log_say(request->worker->log, LOG_WARN, "a call cost more than was reserved of its budget", fields,
-			sizeof(fields) / sizeof(fields[0]));
+			countof(fields));
 }
 
 /* A call for which nothing was done leaves no trace in its limits, unless its refusal counts. */

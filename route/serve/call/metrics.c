@@ -5,6 +5,7 @@
 #include "store/receipt.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 
 static const char *class_label(unsigned index)
 {
@@ -84,7 +85,7 @@ void call_metrics_print(const struct services *services, struct text *text)
 		"Requests that have begun and not ended, apart from this scrape.", in_flight ? in_flight - 1 : 0);
 	metrics_print_one(text, "tollgate_memory_waits", METRICS_GAUGE, "Calls that wait for memory.",
 		metrics_sum(shards, offsetof(struct call_shard, worker.metrics.memory_waits)));
-	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, shards, rows, countof(rows));
 	metrics_print_head(text, "tollgate_guardrail_evictions_total", METRICS_COUNTER,
 		"Texts that a guardrail service had checked, and that the node forgot early for lack of room.");
 	text_append(text, "tollgate_guardrail_evictions_total ",

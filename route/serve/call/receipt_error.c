@@ -2,6 +2,8 @@
  * Why a call failed, as its receipt reports it. A receipt holds no prompt and no answer, so words that may quote either
  * are kept only where the workspace stores both. A provider's words are never here, but with the stored content.
  */
+#include <stdcountof.h>
+
 #include "route/serve/call/shared.h"
 
 enum { CODE_BYTES_MAX = 64 };
@@ -42,7 +44,7 @@ static struct slice message_of(struct call *call)
 
 	if (error->failure.data)
 		return error->own_message;
-	for (size_t i = 0; !may_quote && i < sizeof(quoting) / sizeof(*quoting); i++)
+	for (size_t i = 0; !may_quote && i < countof(quoting); i++)
 		if (slice_equal(error->code, quoting[i].code))
 			return quoting[i].message;
 	return error->message;

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <stdckdint.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { FORM_BYTES = 4096, ANSWER_BYTES = 2048, POLL_INTERVAL_S = 2, UNKNOWN_POLLS_A_MINUTE = 60 };
@@ -81,7 +82,7 @@ static void print_metadata(const struct request *request, struct text *json)
 		{"revocation_endpoint", "/oauth/revoke"}};
 
 	text_char(json, '{');
-	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
+	for (size_t i = 0; i < countof(urls); i++)
 		page_put_url(request, json, urls[i][0], urls[i][1]);
 	text_literal(json, ",\"grant_types_supported\":[\"" DEVICE_GRANT_TYPE "\"],\"response_types_supported\":[],"
 			   "\"token_endpoint_auth_methods_supported\":[\"none\"]}\n");

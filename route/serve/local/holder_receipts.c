@@ -1,6 +1,8 @@
 /* A holder's spend, runs and calls. The filter on key and user is never the client's to set, and nor is a cursor. */
 #include "route/serve/local/holder.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/oidc/person.h"
@@ -13,7 +15,7 @@ static bool read_by(struct slice value, enum dimension *by)
 {
 	static const enum dimension allowed[] = {DIMENSION_MODEL, DIMENSION_DAY, DIMENSION_HOUR};
 
-	for (size_t i = 0; i < sizeof(allowed) / sizeof(*allowed); i++) {
+	for (size_t i = 0; i < countof(allowed); i++) {
 		*by = allowed[i];
 		if (slice_equal(value, slice_of_string(dimension_names[*by])))
 			return true;

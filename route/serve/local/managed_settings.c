@@ -8,6 +8,7 @@
 #include "proto/json/arena.h"
 #include "route/control/tenancy/keys.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { FRAME_BYTES = 256 };
@@ -117,7 +118,7 @@ static struct slice lay_over(struct request *request, struct slice company, stru
 	struct overlay o = {json, &request->arena, JSON_NONE, arena_text(&request->arena, company.size + team.size)};
 	json_ref below;
 
-	if (json_parse_pieces(json, &request->arena, pieces, sizeof(pieces) / sizeof(pieces[0])) < 0)
+	if (json_parse_pieces(json, &request->arena, pieces, countof(pieces)) < 0)
 		return SLICE_NONE;
 	below = json_first(json, 0);
 	o.united = set_member(json, set_member(json, below, SLICE("permissions")), SLICE("deny"));
@@ -138,7 +139,7 @@ static void answer(struct request *request, struct slice settings, const uint8_t
 	text_hex(&etag, sha256, SECRET_HASH_BYTES);
 	text_char(&etag, '"');
 	text_append(&json, "{\"checksum\":", text_slice(&etag), ",\"uuid\":");
-	for (size_t i = 0, at = 0; i < sizeof(uuid_parts) / sizeof(uuid_parts[0]); at += uuid_parts[i++]) {
+	for (size_t i = 0, at = 0; i < countof(uuid_parts); at += uuid_parts[i++]) {
 		text_char(&json, i ? '-' : '"');
 		text_hex(&json, sha256 + at, uuid_parts[i]);
 	}

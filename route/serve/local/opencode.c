@@ -6,6 +6,7 @@
 #include "route/metering/money/price.h"
 #include "route/providers/dialects/dialect.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 /* opencode needs both limits to compact in advance, so a missing one for the output is its own default. */
@@ -71,7 +72,7 @@ static bool is_offered(const struct request *request, const struct model_setting
 static unsigned long rank_of(const struct model_settings *model)
 {
 	static const char *const families[] = {"claude-opus-", "claude-sonnet-", "gpt-"};
-	enum { COUNT = sizeof(families) / sizeof(families[0]), PART = 100 };
+	enum { COUNT = countof(families), PART = 100 };
 
 	for (unsigned long i = 0; i < COUNT; i++) {
 		const char *at = strstr(name_of(model), families[i]);
@@ -97,7 +98,7 @@ static void print_cost(const struct price_settings *price, struct text *json)
 		{"cache_write", price->has_cache_write, price->cache_write_pusd}};
 
 	json_put_object(json, "cost");
-	for (size_t i = 0; i < sizeof(rates) / sizeof(rates[0]); i++)
+	for (size_t i = 0; i < countof(rates); i++)
 		if (rates[i].is_set)
 			json_put_usd(json, rates[i].name, rates[i].pusd > 0 ? rates[i].pusd * 1000 : 0);
 	text_char(json, '}');

@@ -81,11 +81,10 @@ static void listen_then_ask(struct mcp_own_session *own)
 	step_after(own, own->feed ? LISTEN_WITHIN_NS : 0);
 }
 
-static void on_greeted(void *owner, const struct mcp_message *response)
+static void on_greeted(void *owner, const struct mcp_message *)
 {
 	struct mcp_own_session *own = owner;
 
-	(void)response;
 	own->call->client.caller.sessions = &mcp_exchange_report(own->greeting)->session;
 	own->call->client.caller.session_count = 1;
 	if (own->call->client.caller.sessions->id.size && !mcp_client_is_legacy(own->call))

@@ -9,6 +9,7 @@
 #include "store/sealed.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { BODY_BYTES_MAX = 16 * 1024 * 1024 };
@@ -20,7 +21,7 @@ static bool is_loopback_host(struct slice authority)
 	static const struct slice hosts[] = {SLICE_INIT("localhost"), SLICE_INIT("127.0.0.1"), SLICE_INIT("[::1]")};
 	uint64_t port;
 
-	for (size_t i = 0; i < sizeof(hosts) / sizeof(*hosts); i++) {
+	for (size_t i = 0; i < countof(hosts); i++) {
 		struct slice rest = slice_after(authority, hosts[i].size);
 
 		if (slice_starts_with(authority, hosts[i]) &&

@@ -83,20 +83,17 @@ static void on_end(struct mcp_call *call)
 		call_wake(&call->base, call->fanout->waiting_step);
 }
 
-void mcp_ignore_message(void *owner, const struct mcp_message *message)
+void mcp_ignore_message(void *, const struct mcp_message *)
 {
-	(void)owner, (void)message;
 }
 
-static void on_response(void *owner, const struct mcp_message *message)
+static void on_response(void *owner, const struct mcp_message *)
 {
-	(void)message;
 	on_end(owner);
 }
 
-static void on_failed(void *owner, enum mcp_failure failure, const char *why)
+static void on_failed(void *owner, enum mcp_failure, const char *)
 {
-	(void)failure, (void)why;
 	on_end(owner);
 }
 

@@ -131,9 +131,8 @@ static const struct call_kind kind = {.steps = steps,
 
 /* ---- events ---- */
 
-static void on_body_piece(struct request *request, struct slice piece)
+static void on_body_piece(struct request *request, struct slice)
 {
-	(void)piece;
 	struct call *call = request_handler(request, HANDLER_CALL);
 
 	if (call_is_open(call))
@@ -220,10 +219,8 @@ static void on_head(struct request *request)
 }
 
 #define ROUTE(method, path)                                                                                            \
-	{                                                                                                              \
-		method, SLICE_INIT(path), ACCESS_KEY, SCOPE_ENDPOINTS, .subject = API_MCP_TOOL, .begin = on_head,      \
-								       .handle = on_body_end                           \
-	}
+	{method, SLICE_INIT(path), ACCESS_KEY, SCOPE_ENDPOINTS, .subject = API_MCP_TOOL, .begin = on_head,             \
+		.handle = on_body_end}
 #define ROUTES(path)                                                                                                   \
 	ROUTE(HTTP_POST, path), ROUTE(HTTP_GET, path), ROUTE(HTTP_DELETE, path),                                       \
 	{                                                                                                              \

@@ -202,20 +202,18 @@ static void on_message(struct mcp_transfer *transfer, const struct mcp_message *
 }
 
 /* An opener closes the channel itself. */
-static void on_end(struct mcp_transfer *transfer, const struct mcp_message *response)
+static void on_end(struct mcp_transfer *transfer, const struct mcp_message *)
 {
 	struct mcp_channel *channel = container_of(transfer, struct mcp_channel, transfer);
 
-	(void)response;
 	if (channel->opener)
 		mcp_handshake_connected(channel->opener, SLICE_NONE, transfer->status);
 	else
 		mcp_channel_close(channel);
 }
 
-static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, const char *why)
+static void on_failed(struct mcp_transfer *transfer, enum mcp_failure, const char *)
 {
-	(void)failure, (void)why;
 	on_end(transfer, NULL);
 }
 

@@ -58,21 +58,18 @@ static void on_message(void *owner, const struct mcp_message *message)
 }
 
 /* A URI that the server refuses does not keep it from serving the others. */
-static void on_response(void *owner, const struct mcp_message *response)
+static void on_response(void *owner, const struct mcp_message *)
 {
 	struct mcp_feed *feed = owner;
 
-	(void)response;
 	if (feed->request.method == MCP_LISTEN)
 		lose(feed);
 	else
 		step_after(feed, 0);
 }
 
-static void on_failed(void *owner, enum mcp_failure failure, const char *why)
+static void on_failed(void *owner, enum mcp_failure, const char *)
 {
-	(void)failure;
-	(void)why;
 	lose(owner);
 }
 

@@ -6,6 +6,7 @@
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/sessions.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { INSTRUCTIONS_BYTES_MAX = 32 * 1024 };
@@ -106,7 +107,7 @@ static unsigned read_offers(const struct json_parser *json, json_ref result)
 	json_ref capabilities = json_member(json, result, SLICE("capabilities"));
 	unsigned offers = 0;
 
-	for (unsigned i = 0; capabilities != JSON_NONE && i < sizeof(names) / sizeof(names[0]); i++) {
+	for (unsigned i = 0; capabilities != JSON_NONE && i < countof(names); i++) {
 		json_ref capability = json_member(json, capabilities, names[i]);
 
 		if (!json_is(json, capability, JSON_OBJECT))

@@ -7,6 +7,7 @@
 #include "proto/mcp/members.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #define SCHEMA_TYPE "\"type\":\"object\""
@@ -52,7 +53,7 @@ static bool has_wrong_type(const struct json_parser *json, json_ref object)
 		{SLICE_INIT("properties"), JSON_OBJECT}, {SLICE_INIT("required"), JSON_ARRAY},
 		{SLICE_INIT("arguments"), JSON_ARRAY}, {SLICE_INIT("icons"), JSON_ARRAY}};
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+	for (size_t i = 0; i < countof(members); i++) {
 		json_ref member = json_member(json, object, members[i].name);
 
 		if (member != JSON_NONE && !json_is(json, member, JSON_NULL) && !json_is(json, member, members[i].type))

@@ -54,16 +54,14 @@ static void tell(struct mcp_transfer *transfer)
 		notification->done(waiting, transfer->status / 100 == 2);
 }
 
-static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)
+static void on_message(struct mcp_transfer *transfer, const struct mcp_message *)
 {
-	(void)message;
 	tell(transfer);
 	end(transfer);
 }
 
-static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, const char *why)
+static void on_failed(struct mcp_transfer *transfer, enum mcp_failure, const char *why)
 {
-	(void)failure;
 	if (transfer->worker->log)
 		log_event(transfer->worker->log, LOG_DEBUG, "a message did not reach an MCP server",
 			LOG_TEXT("cause", slice_of_string(why)));

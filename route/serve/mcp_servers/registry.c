@@ -5,6 +5,7 @@
 #include "route/serve/mcp_servers/subscribers.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 struct mcp_registry *mcp_registry_open(void)
@@ -243,7 +244,7 @@ void mcp_registry_print_metrics(struct mcp_registry *registry, struct text *text
 	};
 
 	pthread_mutex_lock(&registry->lock);
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		metrics_print_head(text, rows[i].name, rows[i].type, rows[i].help);
 		list_for_each (shared, &registry->servers, const struct mcp_shared, link)
 			if (!shared->owner.common && last_fetch(shared)->version && !has_successor(registry, shared))

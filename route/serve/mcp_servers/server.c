@@ -9,6 +9,7 @@
 #include "route/serve/mcp_servers/sessions.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #define FINISH_NS NS_PER_S /* how long a stop waits for servers to end their sessions */
@@ -29,7 +30,7 @@ static uint64_t mix_identity(uint64_t hash, const struct identity_settings *iden
 	const char *const parts[] = {identity->token_url, identity->audience, identity->scope, identity->tenant_id,
 		identity->client_id, identity->credentials_file, identity->credentials_json, identity->resource};
 
-	for (size_t i = 0; identity->given && i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; identity->given && i < countof(parts); i++)
 		hash = mix(hash + identity->source, parts[i] ? parts[i] : "");
 	return hash;
 }

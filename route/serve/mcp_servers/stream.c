@@ -219,9 +219,8 @@ static bool on_feed_message(struct mcp_feed *feed, const struct mcp_message *mes
 	return event.data != NULL;
 }
 
-static void on_feed_change(struct mcp_feed *feed, bool is_open)
+static void on_feed_change(struct mcp_feed *feed, bool)
 {
-	(void)is_open;
 	if (!feed->was_tried)
 		mcp_streams_wake(feed->server->own);
 }

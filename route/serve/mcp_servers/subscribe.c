@@ -67,9 +67,8 @@ static void answer_or_look_again(struct subscribing *own, bool is_served)
 		timer_arm(request_timers(request), &own->timer, request_now_ns(request) + LOOK_NS);
 }
 
-static void on_asked(struct request *request, int result, struct slice reply)
+static void on_asked(struct request *request, int result, struct slice)
 {
-	(void)reply;
 	answer_or_look_again(request_handler(request, HANDLER_MCP_SUBSCRIBING), result != 0);
 }
 
@@ -82,12 +81,10 @@ static void look(struct timer *timer)
 		answer_or_look_again(own, mcp_subscriber_is_served(&client));
 }
 
-static void on_told(struct request *request, int result, struct slice reply)
+static void on_told(struct request *request, int, struct slice)
 {
 	struct subscribing *own = request_handler(request, HANDLER_MCP_SUBSCRIBING);
 
-	(void)result;
-	(void)reply;
 	look(&own->timer);
 }
 
@@ -127,12 +124,11 @@ static void on_response(void *owner, const struct mcp_message *response)
 				MCP_2025_11_25, own->id));
 }
 
-static void on_failed(void *owner, enum mcp_failure failure, const char *why)
+static void on_failed(void *owner, enum mcp_failure, const char *why)
 {
 	struct subscribing *own = owner;
 	LOCAL_TEXT(message, 64 + UPSTREAM_CAUSE_BYTES);
 
-	(void)failure;
 	if (own->asked.method == MCP_UNSUBSCRIBE) {
 		note(own);
 		return;

@@ -1,6 +1,8 @@
 /* What is counted and logged of a model call, and those metrics as Prometheus text. */
 #include "route/serve/model/steps.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/model/cache/cache.h"
@@ -182,7 +184,7 @@ void model_metrics_print(const struct services *services, struct text *text)
 {
 	const void *bases[SETTINGS_SHARDS_MAX];
 
-	metrics_print_rows(text, model_shards(services, bases), rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_rows(text, model_shards(services, bases), rows, countof(rows));
 	cache_metrics_print(cache_shards(services, bases), text);
 	memo_metrics_print(services->memos.request_parts, text);
 }

@@ -1,13 +1,13 @@
 /* The metrics of the upstreams of HTTP routes. Calls are counted with those of all kinds, as the API `http`. */
 #include "route/serve/proxy/proxy.h"
 
+#include <stdcountof.h>
+
 #include "core/metrics_print.h"
 #include "route/control/snapshot/backends.h"
 
 #define ROW(name, type, help, member)                                                                                  \
-	{                                                                                                              \
-		"tollgate_http_upstream_" name, type, help, .offset = offsetof(struct health_state, member)            \
-	}
+	{"tollgate_http_upstream_" name, type, help, .offset = offsetof(struct health_state, member)}
 
 static const struct metrics_row rows[] = {
 	ROW("open", METRICS_GAUGE, "1 when the upstream's breaker is not closed on some worker thread.", shown_breaker),
@@ -36,7 +36,7 @@ void proxy_metrics_print(const struct snapshot *snapshot, struct text *text)
 {
 	const struct settings *settings = snapshot->settings;
 
-	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+	for (const struct metrics_row *row = rows; row < rows + countof(rows); row++) {
 		metrics_print_head(text, row->name, row->type, row->help);
 		for (unsigned p = 0; p < settings->project_count; p++)
 			for (unsigned i = 0; i < settings->projects[p].route_count; i++)

@@ -140,12 +140,11 @@ static void forward(struct part *part)
 	provider_socket_send(session, part->forward);
 }
 
-static void on_head(struct http_inner *inner, unsigned status, struct slice headers)
+static void on_head(struct http_inner *inner, unsigned status, struct slice)
 {
 	struct part *part = part_of(inner);
 	struct realtime_session *session = part->session;
 
-	(void)headers;
 	part->status = status;
 	if (status != 200)
 		return;

@@ -121,9 +121,8 @@ static enum call_work work(const struct call *base)
 }
 
 /* The session is cut instead. It stops its parts at the provider, which then reports their usage. */
-static bool can_be_cut(const struct call *base)
+static bool can_be_cut(const struct call *)
 {
-	(void)base;
 	return false;
 }
 
@@ -135,9 +134,8 @@ static bool may_wait_for_money(const struct call *base)
 	return part->session->client_waits_for == part && !part->session->end.code;
 }
 
-static uint64_t tokens(const struct call *base, const struct limit_request *limit)
+static uint64_t tokens(const struct call *base, const struct limit_request *)
 {
-	(void)limit;
 	return part_call_of(base)->expected_tokens;
 }
 

@@ -4,6 +4,8 @@
  */
 #include "route/serve/realtime/session.h"
 
+#include <stdcountof.h>
+
 #include "proto/llm/chat/chat.h"
 #include "route/routing/deployments/allowed.h"
 
@@ -284,7 +286,7 @@ static void take_event(struct realtime_session *session, const struct json_parse
 		return;
 	}
 	type = chat_member_text(json, 0, SLICE("type"));
-	for (size_t i = 0; i < sizeof(readers) / sizeof(readers[0]); i++) {
+	for (size_t i = 0; i < countof(readers); i++) {
 		if (slice_equal(type, readers[i].type)) {
 			waits_for = readers[i].take(session, json);
 			break;

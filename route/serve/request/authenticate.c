@@ -1,6 +1,8 @@
 /* Who calls: see authenticate.h. */
 #include "route/serve/request/authenticate.h"
 
+#include <stdcountof.h>
+
 #include "core/arena_text.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
@@ -84,8 +86,7 @@ static void report_lockout(struct request *request, struct slice locked)
 	if (request->worker->log) {
 		struct log_field fields[] = {LOG_TEXT("client", text_slice(&address)), LOG_TEXT("locked", locked)};
 
-		log_say(request->worker->log, LOG_WARN, "unknown keys are locked out", fields,
-			sizeof(fields) / sizeof(fields[0]));
+		log_say(request->worker->log, LOG_WARN, "unknown keys are locked out", fields, countof(fields));
 	}
 	audit(request, AUTH_LOCKOUT, locked, NULL);
 }

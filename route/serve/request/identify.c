@@ -35,11 +35,10 @@ struct waiter {
 };
 
 /* A caller who is still unknown may not fill the memory with its body. */
-static void bound_body(struct request *request, struct slice piece)
+static void bound_body(struct request *request, struct slice)
 {
 	const struct http_request *http = request->http;
 
-	(void)piece;
 	if (http->body.size >= WAITING_BODY_BYTES &&
 		(http->head.chunked || http->body.size < http->head.content_length))
 		http_pause_body(request->http);

@@ -1,5 +1,7 @@
 #include "route/serve/request/own_credential.h"
 
+#include <stdcountof.h>
+
 #include "core/base64.h"
 #include "route/control/tenancy/keys.h"
 #include "route/providers/dialects/dialect.h"
@@ -154,7 +156,7 @@ struct slice own_credential_read(struct request *request, const struct deploymen
 	struct slice gateway_key = key_presented_apart(&request->http->head);
 	struct text lines = {0};
 
-	for (size_t i = 0; gateway_key.data && i < sizeof(carriers) / sizeof(carriers[0]); i++) {
+	for (size_t i = 0; gateway_key.data && i < countof(carriers); i++) {
 		struct slice value = request_header(request, carriers[i]), secret = secret_in(value);
 
 		if (secret.size && fits(request, option, secret) && !is_the_gateways(request, secret, gateway_key))
@@ -171,7 +173,7 @@ static bool has_foreign_secret(struct request *request)
 {
 	struct slice gateway_key = key_presented_apart(&request->http->head);
 
-	for (size_t i = 0; gateway_key.data && i < sizeof(carriers) / sizeof(carriers[0]); i++) {
+	for (size_t i = 0; gateway_key.data && i < countof(carriers); i++) {
 		struct slice secret = secret_in(request_header(request, carriers[i]));
 
 		if (secret.size && !is_the_gateways(request, secret, gateway_key))

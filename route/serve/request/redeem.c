@@ -10,6 +10,7 @@
 #include "route/serve/request/respond.h"
 #include "route/settings/text.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { GRANT_FIELDS_MAX = 3, FAILURES_MAX = 20, RESPONSE_BYTES_MAX = 1 << 16, MESSAGE_BYTES = 256 };
@@ -44,7 +45,7 @@ static void send_tokens(struct request *request, const struct json_parser *json,
 	struct text tokens = arena_text(&request->arena, 6 * response_bytes);
 
 	text_char(&tokens, '{');
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		struct slice token = jwt_member_text(json, 0, slice_of_string(names[i]));
 
 		if (token.size)
@@ -111,7 +112,7 @@ static const struct issuer_settings *find_issuer(const struct caller_settings *c
 
 static const struct grant *find_grant(struct slice type)
 {
-	for (size_t i = 0; i < sizeof(grants) / sizeof(grants[0]); i++)
+	for (size_t i = 0; i < countof(grants); i++)
 		if (slice_equal(type, slice_of_string(grants[i].type)))
 			return &grants[i];
 	return NULL;

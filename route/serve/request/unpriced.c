@@ -1,6 +1,7 @@
 /* See unpriced.h. The models that were warned of are a set of hashes, to which shards only ever add. */
 #include "route/serve/request/unpriced.h"
 
+#include <stdcountof.h>
 
 #include <xxhash.h>
 
@@ -35,7 +36,7 @@ static void warn_of_relative(const struct worker *worker, const struct model_set
 		log_say(worker->log, LOG_WARN,
 			"a model is newer than the catalog, so it is priced like an earlier version: run `tollgate "
 			"catalog update`, or give it a `price` in the configuration",
-			fields, sizeof(fields) / sizeof(fields[0]));
+			fields, countof(fields));
 }
 
 void unpriced_warn(const struct worker *worker, const struct model_settings *model)
@@ -61,7 +62,7 @@ void unpriced_warn_of_way(const struct worker *worker, const struct model_settin
 		log_say(worker->log, LOG_WARN,
 			"a provider served a call in a way that has no price, so such calls are booked at the standard "
 			"rates: run `tollgate catalog update`, or give the model a `price` with this setting",
-			fields, sizeof(fields) / sizeof(fields[0]));
+			fields, countof(fields));
 }
 
 void warn_of_dropped_tools(const struct worker *worker, const struct model_settings *model)

@@ -20,6 +20,7 @@
 #include "route/serve/residency/tunnel.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 
 enum { TRIES_MAX = 10, HEAD_FRAME_BYTES = 256, ANSWER_HEAD_BYTES_MAX = 1 << 16 };
 
@@ -132,7 +133,7 @@ static bool is_of_hop(struct slice name)
 		SLICE_INIT("expect"), SLICE_INIT("host"), SLICE_INIT("transfer-encoding"),
 		SLICE_INIT("x-forwarded-for")};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (size_t i = 0; i < countof(names); i++)
 		if (slice_equal_nocase(name, names[i]))
 			return true;
 	return false;

@@ -48,9 +48,8 @@ static void on_head(struct http_call *http)
 	}
 }
 
-static void on_data(struct http_call *http, struct slice data, struct buffer *buffer)
+static void on_data(struct http_call *http, struct slice data, struct buffer *)
 {
-	(void)buffer;
 	call_of(http)->options.handler->on_data(call_of(http), data);
 }
 
@@ -64,13 +63,12 @@ static void on_end(struct http_call *http)
 	call_of(http)->options.handler->on_end(call_of(http));
 }
 
-static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice)
 {
 	struct upstream_call *call = call_of(http);
 	char memory[UPSTREAM_CAUSE_BYTES];
 	struct text cause = text_over(memory, sizeof(memory) - 1);
 
-	(void)detail;
 	upstream_describe_failure(&cause, http, failure, error);
 	memory[cause.size] = '\0';
 	call->problem = upstream_lacks_socket(failure, error) ? UPSTREAM_NO_SOCKET : UPSTREAM_READY;

@@ -5,6 +5,7 @@
 #include "route/serve/request/room.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 #define LIFE_NS (3600 * NS_PER_S)
 #define TICK_WITHOUT_PINGS_NS (15 * NS_PER_S)
@@ -91,7 +92,7 @@ void client_socket_send_error_body(struct client_socket *client, unsigned status
 	const struct iovec pieces[] = {iovec_of(print_error_head(client, status, &head)), iovec_of(error),
 		iovec_of(members), iovec_of(SLICE("}")), iovec_of(event_members), iovec_of(SLICE("}"))};
 
-	client_socket_reply(client, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	client_socket_reply(client, pieces, countof(pieces));
 }
 
 void client_socket_send_error(struct client_socket *client, const struct api_error *error, struct slice event_members)

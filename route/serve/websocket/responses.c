@@ -139,9 +139,8 @@ static const struct call_step_row steps[CALL_DONE] = {
 };
 /* clang-format on */
 
-enum call_work responses_socket_work(const struct call *call)
+enum call_work responses_socket_work(const struct call *)
 {
-	(void)call;
 	return WORK_NONE;
 }
 

@@ -6,6 +6,7 @@
 #include "proto/json/arena.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 
 static struct turn *turn_of(struct http_inner *inner)
 {
@@ -206,7 +207,7 @@ static void reply(struct turn *turn, struct slice opening, struct slice response
 	const struct iovec pieces[] = {
 		iovec_of(opening), iovec_of(response), iovec_of(turn->lane->member), iovec_of(SLICE("}"))};
 
-	client_socket_reply(&turn->owner->client, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	client_socket_reply(&turn->owner->client, pieces, countof(pieces));
 }
 
 void turn_answer_unasked(struct turn *turn)

@@ -4,6 +4,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>
 
@@ -81,8 +82,8 @@ static void any_number_of_the_breaker_turns_the_last_resort_off(void **)
 		"min_requests: 20", "window_ms: 10000", "open_ms: 30000"};
 	static const char *const choices[] = {"null", "auto", "false", "true"};
 
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-		for (size_t k = 0; k < sizeof(choices) / sizeof(choices[0]); k++) {
+	for (size_t i = 0; i < countof(numbers); i++) {
+		for (size_t k = 0; k < countof(choices); k++) {
 			struct settings *s;
 			char yaml[128];
 

@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -69,17 +70,15 @@ static const struct example {
 static char home[] = "/tmp/tollgate-aws-XXXXXX";
 static const struct example *example;
 
-static const char *look_up(void *context, const char *name)
+static const char *look_up(void *, const char *name)
 {
-	(void)context;
 	if (example->variable && strcmp(name, example->variable) == 0)
 		return example->value;
 	return strcmp(name, "HOME") == 0 ? home : NULL;
 }
 
-static void say(void *said, unsigned line, unsigned column, const char *message)
+static void say(void *said, unsigned, unsigned, const char *message)
 {
-	(void)line, (void)column;
 	text_string(said, message);
 }
 
@@ -109,23 +108,22 @@ static void check_example(void)
 	settings_free(settings);
 }
 
-static void test_regions(void **state)
+static void test_regions(void **)
 {
-	(void)state;
 	assert_true(mkdtemp(home) && chdir(home) == 0 && mkdir(".aws", 0700) == 0);
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+	for (size_t i = 0; i < countof(files); i++) {
 		FILE *file = fopen(files[i].path, "w");
 
 		assert_true(file && fputs(files[i].text, file) >= 0 && fclose(file) == 0);
 	}
-	for (example = examples; example < examples + sizeof(examples) / sizeof(examples[0]); example++)
+	for (example = examples; example < examples + countof(examples); example++)
 		check_example();
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+	for (size_t i = 0; i < countof(files); i++)
 		assert_int_equal(unlink(files[i].path), 0);
 	assert_true(rmdir(".aws") == 0 && rmdir(home) == 0);
 }
 
-static void test_claude_api(void **state)
+static void test_claude_api(void **)
 {
 	enum { REFUSED = -1 };
 	static const struct {
@@ -146,9 +144,8 @@ static void test_claude_api(void **state)
 		{"kind: anthropic, extra_fields: [a]", REFUSED},
 	};
 
-	(void)state;
 	example = examples;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		LOCAL_TEXT(yaml, 512);
 		LOCAL_TEXT(said, 1024);
 		struct settings *settings;

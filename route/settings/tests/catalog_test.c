@@ -3,10 +3,9 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <cmocka.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static bool has(const struct model_settings *model, const char *capability)
 {
@@ -16,9 +15,8 @@ static bool has(const struct model_settings *model, const char *capability)
 	return false;
 }
 
-static void quiet(void *context, unsigned line, unsigned column, const char *message)
+static void quiet(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
@@ -39,12 +37,11 @@ static const char yaml[] =
 	"  - { id: openai/text-embedding-3-small, provider: openai }\n"
 	"  - { id: openai/gpt-5, deployments: [{ provider: openai }, { provider: own }] }\n";
 
-static void what_configurations_leave_open(void **state)
+static void what_configurations_leave_open(void **)
 {
 	struct settings *settings = settings_parse(slice_of_string(yaml), quiet, quiet, NULL);
 	const struct model_settings *m;
 
-	(void)state;
 	assert_non_null(settings);
 	m = settings->models;
 	assert_true(m[0].price.known && m[0].price.has_cached_input);
@@ -99,16 +96,15 @@ static void assert_same_section(
 	assert_null(row->names);
 }
 
-static void the_built_in_files_are_valid(void **state)
+static void the_built_in_files_are_valid(void **)
 {
 	static const char *const paths[] = {"route/providers/catalog/data/by_hand.yaml",
 		"route/providers/catalog/data/prices.yaml", "route/providers/catalog/data/gaps.yaml",
 		"route/providers/catalog/data/facts.yaml"};
 	struct config_memory memory;
 
-	(void)state;
 	config_memory_init(&memory, 1 << 30);
-	for (size_t i = 0; i < COUNT(paths); i++) {
+	for (size_t i = 0; i < countof(paths); i++) {
 		const struct catalog_source *file = settings_catalog_load(paths[i], &memory, quiet, NULL);
 		const struct catalog_section *indexed = catalog_built_in[i].sections;
 
@@ -117,13 +113,12 @@ static void the_built_in_files_are_valid(void **state)
 			assert_same_section(indexed, parsed, &memory);
 		assert_null(indexed->providers);
 	}
-	assert_null(catalog_built_in[COUNT(paths)].name);
+	assert_null(catalog_built_in[countof(paths)].name);
 	config_memory_fini(&memory);
 }
 
-static void remember(void *context, unsigned line, unsigned column, const char *message)
+static void remember(void *context, unsigned line, unsigned, const char *message)
 {
-	(void)column;
 	snprintf(context, CONFIG_COMPLAINT_BYTES, "%u: %s", line, message);
 }
 
@@ -151,7 +146,7 @@ static struct settings *load_one(const char *provider, const char *upstream)
 #define AZURE "kind: azure, base_url: 'http://h'"
 #define PROFILE "'arn:aws:bedrock:us-east-1:1:application-inference-profile/a1b2'"
 
-static void every_spelling_finds_its_row(void **state)
+static void every_spelling_finds_its_row(void **)
 {
 	static const struct {
 		const char *provider, *upstream;
@@ -177,8 +172,7 @@ static void every_spelling_finds_its_row(void **state)
 			THINKING_BY_EFFORT},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct settings *settings = load_one(rows[i].provider, rows[i].upstream);
 		const struct model_traits *traits = &settings->models[0].deployments[0].traits;
 
@@ -198,9 +192,8 @@ static struct model_traits traits_of(const char *provider, const char *upstream)
 	return traits;
 }
 
-static void neighbours_differ_in_their_traits(void **state)
+static void neighbours_differ_in_their_traits(void **)
 {
-	(void)state;
 	assert_int_equal(traits_of("kind: anthropic", "claude-sonnet-4-5").efforts, 0);
 	assert_false(traits_of("kind: anthropic", "claude-opus-5").always_thinks);
 	assert_true(traits_of("kind: anthropic", "claude-opus-5-5").always_thinks);
@@ -222,13 +215,12 @@ static void neighbours_differ_in_their_traits(void **state)
 }
 
 /* Claude needs a limit in each request. Without its own, a translated answer would be cut at 4,096 tokens. */
-static void claude_since_4_has_an_output_limit_at_every_provider(void **state)
+static void claude_since_4_has_an_output_limit_at_every_provider(void **)
 {
 	static const char *const providers[] = {"kind: anthropic", "kind: bedrock", "kind: vertex, project: p"};
 	unsigned lacking = 0;
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(providers); i++) {
+	for (size_t i = 0; i < countof(providers); i++) {
 		struct settings *settings = load(providers[i], "{ id: 'p/*', provider: p }", NULL);
 
 		assert_true(settings->model_count > 10);
@@ -246,11 +238,10 @@ static void claude_since_4_has_an_output_limit_at_every_provider(void **state)
 	assert_int_equal(lacking, 0);
 }
 
-static void an_alias_does_not_get_the_window_of_a_retired_model(void **state)
+static void an_alias_does_not_get_the_window_of_a_retired_model(void **)
 {
 	struct settings *settings = load_one("kind: gemini", "gemini-pro-latest");
 
-	(void)state;
 	assert_int_equal(settings->models[0].context_window, 1048576);
 	settings_free(settings);
 }
@@ -263,7 +254,7 @@ static const struct model_settings *find(const struct settings *settings, const 
 	return NULL;
 }
 
-static void a_wildcard_yields_to_declared_models(void **state)
+static void a_wildcard_yields_to_declared_models(void **)
 {
 	struct settings *settings = load("",
 		"{ id: 'ai/gpt-4*', provider: p, fallback: [ai/gpt-4o-mini] },"
@@ -271,7 +262,6 @@ static void a_wildcard_yields_to_declared_models(void **state)
 		"{ id: 'vectors-*', provider: p, upstream_model: 'text-embedding-3-*' }",
 		NULL);
 
-	(void)state;
 	assert_int_equal(find(settings, "ai/gpt-4o")->price.input_pusd, 7000000);
 	assert_int_equal(find(settings, "ai/gpt-4o-mini")->price.input_pusd, 150000);
 	assert_int_equal(find(settings, "ai/gpt-4o-mini")->fallback.count, 0);
@@ -285,7 +275,7 @@ static void a_wildcard_yields_to_declared_models(void **state)
 	settings_free(settings);
 }
 
-static void mistakes_are_named_on_their_line(void **state)
+static void mistakes_are_named_on_their_line(void **)
 {
 	static const char *const rows[][2] = {
 		{"{ id: 'p/*', provider: q }", "3: there is no provider"},
@@ -298,8 +288,7 @@ static void mistakes_are_named_on_their_line(void **state)
 		{"{ id: m, provider: p, price_variants: [{ price: { input: 1 } }] }", "3: price_variants has no base"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		char error[CONFIG_COMPLAINT_BYTES] = "";
 
 		assert_null(load("", rows[i][0], error));

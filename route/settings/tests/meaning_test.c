@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include <cmocka.h>
@@ -16,20 +17,18 @@
 
 enum { PROVIDERS = 1 << MEANING_PROVIDERS, MODELS = 1 << MEANING_MODELS };
 
-static void fail_on(void *context, unsigned line, unsigned column, const char *message)
+static void fail_on(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
 /* Each load gets another list. */
-static void list(struct model_lister *lister, const struct provider_settings *provider,
-	const struct credential_settings *credential, model_lister_visit *visit, void *context)
+static void list(struct model_lister *, const struct provider_settings *, const struct credential_settings *,
+	model_lister_visit *visit, void *context)
 {
 	static unsigned count;
 	char name[32];
 
-	(void)lister, (void)provider, (void)credential;
 	snprintf(name, sizeof(name), "listed-%u", count++);
 	visit(context, slice_of_string(name), 0);
 }
@@ -51,7 +50,7 @@ static struct settings_meaning meaning_of(const char *providers, const char *mod
 	return meaning;
 }
 
-static void only_meaning_counts(void **state)
+static void only_meaning_counts(void **)
 {
 	static const struct {
 		const char *providers, *models;
@@ -75,11 +74,10 @@ static void only_meaning_counts(void **state)
 	};
 	struct settings_meaning first;
 
-	(void)state;
 	if (!CONFIG(CLUSTER))
 		skip();
 	first = meaning_of(A "," B, M "," W);
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct settings_meaning other = meaning_of(cases[i].providers, cases[i].models);
 		unsigned differing = 0;
 
@@ -95,11 +93,10 @@ static void only_meaning_counts(void **state)
 	", price: { input: 2 } }] }"
 
 /* Another order puts the tier's name at another address. */
-static void a_variant_counts_by_its_names(void **state)
+static void a_variant_counts_by_its_names(void **)
 {
 	uint64_t first;
 
-	(void)state;
 	if (!CONFIG(CLUSTER))
 		skip();
 	first = meaning_of(A, M "," TIERED("priority")).of[MEANING_MODELS];

@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 /* cmocka wants the above first. */
@@ -23,9 +24,8 @@ static const char *look_up(void *variables, const char *name)
 	return NULL;
 }
 
-static void say(void *context, unsigned line, unsigned column, const char *message)
+static void say(void *, unsigned, unsigned, const char *message)
 {
-	(void)context, (void)line, (void)column;
 	snprintf(said + strlen(said), sizeof(said) - strlen(said), "%s\n", message);
 }
 
@@ -55,14 +55,13 @@ static void assert_route(const struct proxy_rules *rules, const char *expected, 
 	}
 }
 
-static void test_bypass(void **state)
+static void test_bypass(void **)
 {
 	struct settings *settings =
 		load("proxy: { url: 'http://p', bypass: [.internal, '*.corp', Plain.Example, "
 		     "'port.example:8443', 10.0.0.0/8, 192.0.2.1, 'fd00::/8', '[2001:db8::1]:81'] }",
 			VARIABLES("HTTPS_PROXY", "http://other", "NO_PROXY", "*"));
 
-	(void)state;
 	assert_route(settings->proxy.rules, "direct",
 		"https://a.b.internal https://internal http://A.INTERNAL. https://a.corp https://plain.example "
 		"https://a.plain.example https://port.example:8443 http://10.255.0.1 http://192.0.2.1:9 http://[fd00::1] "
@@ -73,7 +72,7 @@ static void test_bypass(void **state)
 	settings_free(settings);
 }
 
-static void test_environment(void **state)
+static void test_environment(void **)
 {
 	static const struct {
 		const char *yaml, *variables[9], *route, *urls;
@@ -97,8 +96,7 @@ static void test_environment(void **state)
 		{"proxy: { url: none }", {"https_proxy", "p"}, "direct", "https://a"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct settings *settings = load(rows[i].yaml, (const char **)rows[i].variables);
 
 		assert_string_equal(said, "");
@@ -107,17 +105,16 @@ static void test_environment(void **state)
 	}
 }
 
-static void test_http_proxy_alone_is_ignored_with_a_warning(void **state)
+static void test_http_proxy_alone_is_ignored_with_a_warning(void **)
 {
 	struct settings *settings = load("", VARIABLES("HTTP_PROXY", "http://p"));
 
-	(void)state;
 	assert_non_null(strstr(said, "HTTP_PROXY is ignored"));
 	assert_route(settings->proxy.rules, "direct", "http://a https://a");
 	settings_free(settings);
 }
 
-static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(void **state)
+static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(void **)
 {
 	static const struct {
 		const char *name, *provider;
@@ -133,8 +130,7 @@ static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(vo
 	};
 	char yaml[256];
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct settings *settings;
 
 		snprintf(yaml, sizeof(yaml), "providers: [{ name: a, kind: openai_compatible, %s }]", rows[i].provider);
@@ -147,7 +143,7 @@ static void test_an_unusable_variable_is_an_error_if_it_applies_to_a_provider(vo
 	}
 }
 
-static void test_a_providers_own_proxy(void **state)
+static void test_a_providers_own_proxy(void **)
 {
 	struct settings *settings =
 		load("proxy: { url: 'http://all', bypass: [b] }\nproviders:\n"
@@ -156,14 +152,13 @@ static void test_a_providers_own_proxy(void **state)
 		     "- { name: c, kind: openai_compatible, base_url: 'http://a', proxy: 'http://own' }",
 			NULL);
 
-	(void)state;
 	assert_route(settings->providers[0].proxy_rules, "all", "http://a");
 	assert_route(settings->providers[1].proxy_rules, "direct", "http://a");
 	assert_route(settings->providers[2].proxy_rules, "own", "http://a http://b http://127.0.0.1");
 	settings_free(settings);
 }
 
-static void test_urls(void **state)
+static void test_urls(void **)
 {
 	static const struct {
 		const char *url, *host, *basic;
@@ -176,8 +171,7 @@ static void test_urls(void **state)
 		{"http://u@p", "p", "dTo=", 80},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct settings *settings = load("proxy: { url: '${URL}' }", VARIABLES("URL", rows[i].url));
 		const struct http_proxy *proxy = &settings->proxy.rules->proxy;
 
@@ -188,15 +182,14 @@ static void test_urls(void **state)
 	}
 }
 
-static void test_unusable_urls(void **state)
+static void test_unusable_urls(void **)
 {
 	static char too_long[2 * HTTP_PROXY_LOGIN_BYTES_MAX];
 	const char *urls[] = {"socks5://u:hush@p:1080", "https://u:hush@p", "http://u:hush@", "http://u:hush@p:0",
 		"http://u:hush@p/path", "http://u:hush", too_long};
 
-	(void)state;
 	snprintf(too_long, sizeof(too_long), "http://u:hush%0*d@p", HTTP_PROXY_LOGIN_BYTES_MAX, 0);
-	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++) {
+	for (size_t i = 0; i < countof(urls); i++) {
 		struct settings *settings = load("", VARIABLES("HTTPS_PROXY", urls[i]));
 
 		assert_route(settings->proxy.rules, "direct", "https://a");

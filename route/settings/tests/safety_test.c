@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>
@@ -15,7 +16,7 @@
 #define CLOSED LOCAL ADMIN("")
 #define KEY CLOSED "keys:\n- name: a\n  secret: s\n  "
 #define PROVIDER(more) CLOSED "providers: [{ name: p, credentials: [{ api_key: k }], " more " }]"
-#define ASSERT_ROWS(rows, good) assert_rows(rows, sizeof(rows) / sizeof((rows)[0]), good)
+#define ASSERT_ROWS(rows, good) assert_rows(rows, countof(rows), good)
 
 struct row {
 	const char *yaml, *said; /* NULL: nothing */
@@ -40,7 +41,7 @@ static void assert_rows(const struct row *rows, size_t count, bool good)
 	}
 }
 
-static void test_blank_variables(void **state)
+static void test_blank_variables(void **)
 {
 	static const char blank[] = "variable BLANK is blank";
 	static const struct row refused[] = {
@@ -68,14 +69,13 @@ static void test_blank_variables(void **state)
 		{CLOSED "region: ${BLANK}\nhttp:\n  trusted_proxies: ${BLANK}", NULL},
 	};
 
-	(void)state;
 	setenv("BLANK", "", 1);
 	setenv("SPACES", " \n", 1);
 	ASSERT_ROWS(refused, false);
 	ASSERT_ROWS(taken, true);
 }
 
-static void test_line_ends(void **state)
+static void test_line_ends(void **)
 {
 	static const struct row refused[] = {
 		{CLOSED "providers: [{ name: p, credentials: [{ api_key: \"a\\nb\" }] }]",
@@ -90,7 +90,6 @@ static void test_line_ends(void **state)
 		      "providers: [{ name: p, api_version: \"1\\n\\n\", credentials: [{ api_key: \"k\\r\\n\" }] }]",
 			&told, &told);
 
-	(void)state;
 	assert_non_null(settings);
 	assert_string_equal(settings->admin.master_key, "9f3c71e0b85d2a64");
 	assert_string_equal(settings->providers[0].api_version, "1");
@@ -99,7 +98,7 @@ static void test_line_ends(void **state)
 	ASSERT_ROWS(refused, false);
 }
 
-static void test_causes_are_named(void **state)
+static void test_causes_are_named(void **)
 {
 	static const struct row refused[] = {
 		{KEY "limits: { rpm: '60' }", "without quotes"},
@@ -120,13 +119,12 @@ static void test_causes_are_named(void **state)
 	struct settings *settings =
 		parse(CLOSED "log: { access: FALSE }\nrouting: { score_always: True }", &told, &told);
 
-	(void)state;
 	assert_true(settings && !settings->log.access && settings->routing.score_always);
 	settings_free(settings);
 	ASSERT_ROWS(refused, false);
 }
 
-static void test_base_urls(void **state)
+static void test_base_urls(void **)
 {
 	static const struct row refused[] = {
 		{PROVIDER("base_url: 'http://10.0.0.257/v1'"), "a name or an address"},
@@ -146,7 +144,6 @@ static void test_base_urls(void **state)
 		{PROVIDER("base_url: 'http://h/v1/v1'"), "twice"},
 	};
 
-	(void)state;
 	ASSERT_ROWS(refused, false);
 	ASSERT_ROWS(taken, true);
 }
@@ -197,7 +194,7 @@ static void test_newer_rules_spare_what_is_stored(void **)
 			"has no output"},
 	};
 
-	for (const struct row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++)
+	for (const struct row *row = rows; row < rows + countof(rows); row++)
 		for (unsigned is_stored = 0; is_stored < 2; is_stored++) {
 			const struct config_source source = {.yaml = slice_of_string(row->yaml),
 				.lookup = no_variables,

@@ -23,9 +23,8 @@ static void assert_reach(const struct strings *allow, bool expected, const char 
 
 static const struct strings none;
 
-static void test_edges_of_private_networks(void **state)
+static void test_edges_of_private_networks(void **)
 {
-	(void)state;
 	assert_reach(&none, false,
 		"0.0.0.0 10.0.0.0 10.255.255.255 100.64.0.0 100.127.255.255 127.0.0.1 169.254.0.0 169.254.255.255 "
 		"172.16.0.0 172.31.255.255 192.168.0.1 198.19.255.255 224.0.0.1 255.255.255.255 :: ::1 fc00::1 fdff::1 "
@@ -35,18 +34,16 @@ static void test_edges_of_private_networks(void **state)
 		"172.32.0.0 192.169.0.0 223.255.255.255 2001:200::1 2a00::1");
 }
 
-static void test_ipv4_inside_ipv6(void **state)
+static void test_ipv4_inside_ipv6(void **)
 {
-	(void)state;
 	assert_reach(&none, false, "::ffff:10.0.0.1 ::10.0.0.1 64:ff9b::10.0.0.1 64:ff9b:1::1 2002:a00:1:: 2001::1");
 	assert_reach(&none, true, "::ffff:11.0.0.1 64:ff9b::11.0.0.1");
 }
 
-static void test_allowed_networks(void **state)
+static void test_allowed_networks(void **)
 {
 	const struct strings allow = {.count = 3, .list = (char *[]){"10.1.0.0/17", "127.0.0.2", "fd00::/8"}};
 
-	(void)state;
 	assert_reach(&allow, true, "10.1.127.255 ::ffff:10.1.0.1 127.0.0.2 fd12::1 11.0.0.1");
 	assert_reach(&allow, false, "10.1.128.0 127.0.0.1 fc00::1 ::1");
 	assert_true(webhook_url_is_allowed(&allow, "https://[fd12::1]:8443/a"));

@@ -26,9 +26,8 @@ static uint64_t median_of_one(uint64_t ms)
 }
 
 /* A cluster's node sends what it reports, so that must fall into the same bucket again. */
-static void a_time_is_told_within_the_stated_error(void **state)
+static void a_time_is_told_within_the_stated_error(void **)
 {
-	(void)state;
 	for (uint64_t ms = 0; ms < UINT64_C(74) * 3600000; ms += 1 + ms / 300) {
 		uint64_t told = median_of_one(ms), error = ms < 64 ? 0 : ms / 64;
 
@@ -38,12 +37,11 @@ static void a_time_is_told_within_the_stated_error(void **state)
 	assert_int_equal(median_of_one(UINT64_MAX), median_of_one(UINT64_C(75) * 3600000));
 }
 
-static void memory_is_bounded(void **state)
+static void memory_is_bounded(void **)
 {
 	struct timings timings = {0};
 	int rc = 0;
 
-	(void)state;
 	assert_int_equal(timings_reserve(&timings, STORE_GROUPS_MAX + 1), -E2BIG);
 	assert_int_equal(timings_reserve(&timings, STORE_GROUPS_MAX), 0);
 	for (unsigned shift = 5; rc == 0 && shift < 20; shift++)

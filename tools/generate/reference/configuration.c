@@ -1,6 +1,8 @@
 /* The introduction and the sections of docs/reference/configuration.md. The fields come from the schema tables. */
 #include "tools/generate/reference/configuration.h"
 
+#include <stdcountof.h>
+
 #include "route/settings/catalog.h"
 #include "route/settings/proxy.h"
 #include "route/settings/tables.h"
@@ -83,10 +85,8 @@ static const struct schema_section sections[] = {
 
 bool configuration_print(struct text *out, struct text *problems)
 {
-	const struct schema_outline outline = {.sections = sections,
-		.section_count = sizeof(sections) / sizeof(sections[0]),
-		.terms = terms,
-		.term_count = sizeof(terms) / sizeof(terms[0])};
+	const struct schema_outline outline = {
+		.sections = sections, .section_count = countof(sections), .terms = terms, .term_count = countof(terms)};
 
 	text_string(out, introduction);
 	return schema_page_print(&outline, out, problems);

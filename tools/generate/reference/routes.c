@@ -1,5 +1,7 @@
 #include "tools/generate/reference/routes.h"
 
+#include <stdcountof.h>
+
 #include "route/providers/dialects/dialect.h"
 #include "route/providers/kinds/provider_kind.h"
 
@@ -62,7 +64,7 @@ static void print_cell(struct text *page, const struct provider_kind *kind, enum
 {
 	bool any = false;
 
-	for (const struct route *route = routes; route < routes + sizeof(routes) / sizeof(*routes); route++) {
+	for (const struct route *route = routes; route < routes + countof(routes); route++) {
 		const enum service service = route->column == column ? service_of(kind, route) : NOT_SERVED;
 
 		if (service == NOT_SERVED || (service == TRANSLATED && column == CHATS))

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -194,7 +195,7 @@ static const char *without_article(const char *type)
 {
 	static const char *const openings[] = {"a string of ", "an http:// or https:// ", "a ", "an "};
 
-	for (unsigned i = 0; i < sizeof(openings) / sizeof(openings[0]); i++)
+	for (unsigned i = 0; i < countof(openings); i++)
 		if (slice_starts_with(slice_of_string(type), slice_of_string(openings[i])))
 			return type + strlen(openings[i]);
 	return type;

@@ -9,9 +9,8 @@
 static struct shared_clock *shared;
 
 /* The signal has done its work by interrupting the thread's wait. */
-static void on_wake(int number)
+static void on_wake(int)
 {
-	(void)number;
 }
 
 __attribute__((constructor)) static void begin(void)

@@ -80,9 +80,8 @@ int backup_verify_files(const struct arguments *arguments, int backup, int copy_
 	return status;
 }
 
-static void say(void *context, const char *line)
+static void say(void *, const char *line)
 {
-	(void)context;
 	puts(line);
 }
 

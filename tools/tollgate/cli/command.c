@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <getopt.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -30,7 +31,7 @@ const struct command_option *command_option(const struct command *command, unsig
 	const struct command_option *lists[] = {
 		command->options, command->asks_gateway || command->ask ? gateway_options : NULL, common_options};
 
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+	for (size_t i = 0; i < countof(lists); i++)
 		for (const struct command_option *option = lists[i]; option && option->name; option++)
 			if (index-- == 0)
 				return option;

@@ -15,12 +15,11 @@ static const struct table_column columns[] = {
 	{0},
 };
 
-static void print_cell(void *context, const struct client *client, json_ref record, unsigned column, struct text *cell)
+static void print_cell(void *, const struct client *client, json_ref record, unsigned column, struct text *cell)
 {
 	static const char *const of_actor[] = {"actor.name", "actor.id", "actor.kind", NULL};
 	static const char *const of_object[] = {"after.name", "before.name", NULL};
 
-	(void)context;
 	text_add(cell, listing_first_text(client, record, column == WHO_COLUMN ? of_actor : of_object));
 }
 

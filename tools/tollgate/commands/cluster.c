@@ -1,4 +1,6 @@
 /* `tollgate cluster`: the members as one node sees them, and the ways to move work off a node. */
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
@@ -117,7 +119,7 @@ static void print_alarm(const struct client *client, json_ref problem, const cha
 		{":\n  ", "message"}, {"\n  Raised at ", "raised_at"}, {", ended at ", "ended_at"}};
 
 	printf("\n%s", title);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+	for (size_t i = 0; i < countof(parts); i++) {
 		if (client_find(client, problem, parts[i][1]) == JSON_NONE)
 			continue;
 		fputs(parts[i][0], stdout);

@@ -4,6 +4,7 @@
 #include "tools/tollgate/cli/listing.h"
 
 #include <limits.h>
+#include <stdcountof.h>
 
 enum { TEST_TIMEOUT_S = 120 };
 
@@ -19,14 +20,12 @@ static const struct table_column columns[] = {
 };
 
 /* Such as "HTTP 500", "credential, HTTP 401" or "connect, refused". */
-static void print_error(void *context, const struct client *client, json_ref row, unsigned column, struct text *cell)
+static void print_error(void *, const struct client *client, json_ref row, unsigned, struct text *cell)
 {
 	static const char *const parts[][2] = {
 		{"", "last_error.kind"}, {"HTTP ", "last_error.status"}, {"", "last_error.cause"}};
 
-	(void)context;
-	(void)column;
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++)
+	for (size_t i = 0; i < countof(parts); i++)
 		if (client_find(client, row, parts[i][1]) != JSON_NONE &&
 			!client_has_text(client, row, parts[i][1], "status"))
 			text_format(cell, "%s%s%.*s", cell->size ? ", " : "", parts[i][0],

@@ -6,6 +6,7 @@
 #include "tools/tollgate/cli/table.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 static const struct table_column columns[] = {
@@ -43,7 +44,7 @@ static void print_error(const struct client *client)
 	json_ref error = json_member(p, 0, SLICE("error"));
 
 	print_value(client, "\nfailed with ", "status");
-	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+	for (size_t i = 0; i < countof(parts); i++) {
 		json_ref value = json_member(p, error, slice_of_string(parts[i].name));
 
 		if (value == JSON_NONE || json_type(p, value) != JSON_STRING)
@@ -153,7 +154,7 @@ static void print_attempt(const struct client *client, json_ref attempt, int64_t
 		printf("%8" PRId64 " %8" PRId64 "  %s\n", MAX(*end_ms, 0), start_ms - MAX(*end_ms, 0),
 			*end_ms < 0 ? "before the first attempt" : "pause");
 	printf("%8" PRId64 " %8" PRId64 "  attempt", start_ms, took_ms);
-	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
+	for (size_t i = 0; i < countof(words); i++) {
 		if (client_find(client, attempt, words[i]) == JSON_NONE)
 			continue;
 		putchar(' ');

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -95,7 +96,7 @@ static void print_overview(FILE *to)
 		print_line(slice_of_string((*command)->summary), to);
 	}
 	print_section("ENVIRONMENT", NULL, to);
-	for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++)
+	for (size_t i = 0; i < countof(variables); i++)
 		print_item(variables[i].name, variables[i].help, to);
 }
 

@@ -76,11 +76,10 @@ static json_ref tightest_window(const struct client *client, json_ref person)
 	return tightest;
 }
 
-static void print_cell(void *context, const struct client *client, json_ref person, unsigned column, struct text *cell)
+static void print_cell(void *, const struct client *client, json_ref person, unsigned column, struct text *cell)
 {
 	static const char *const members[] = {"window", "limit_usd", "spent_usd", "unaccounted_usd"};
 
-	(void)context;
 	text_add(cell, client_text(client, tightest_window(client, person), members[column - FIRST_WINDOW_COLUMN]));
 }
 

@@ -2,9 +2,8 @@
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 
-static bool show_status(struct client *client, const struct arguments *arguments)
+static bool show_status(struct client *client, const struct arguments *)
 {
-	(void)arguments;
 	return client_get(client, "/admin/status") && client_show(client, 0);
 }
 

@@ -1,5 +1,7 @@
 #include "tools/tollgate/commands/tenant_body.h"
 
+#include <stdcountof.h>
+
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/text.h"
@@ -65,7 +67,7 @@ static const struct member {
 	{"run-max-minutes", "runs", "max_minutes", FORM_PLAIN},
 	{"run-required", "runs", "required", FORM_PLAIN},
 };
-enum { MEMBERS = sizeof(members) / sizeof(members[0]), PEOPLE_KEY_MEMBERS = 5 };
+enum { MEMBERS = countof(members), PEOPLE_KEY_MEMBERS = 5 };
 
 /* Numbers, true, false and null are sent as they are, anything else as a string, so that the gateway validates it. */
 static bool is_plain(const char *text)
@@ -130,7 +132,7 @@ static void add_model_budget(struct text *json, const char *text, const struct c
 	json_put_text(json, "match", match);
 	if (text[match.size])
 		add_value(json_put(json, "monthly_usd"), FORM_PLAIN, text + match.size + 1);
-	for (size_t i = 0; entry != JSON_NONE && i < sizeof(windows) / sizeof(windows[0]); i++) {
+	for (size_t i = 0; entry != JSON_NONE && i < countof(windows); i++) {
 		if (client_find(stored, entry, windows[i]) == JSON_NONE)
 			continue;
 		text_add(json_put(json, windows[i]), client_text(stored, entry, windows[i]));

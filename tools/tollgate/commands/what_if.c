@@ -6,6 +6,7 @@
 #include "tools/tollgate/cli/listing.h"
 #include "tools/tollgate/cli/table.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { TIMEOUT_S = 3600, LIMIT_DEFAULT = 20, LIMIT_MAX = 1000, ESCAPED_BYTES = 6, FRAME_BYTES = 1024 };
@@ -70,7 +71,7 @@ static bool print_group(const struct client *client, const char *name, const cha
 	say(client, group, "receipts", what);
 	say(client, group, "different", " would differ.\n");
 	table_init(&table, columns, terminal_of(stdout));
-	for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++) {
+	for (size_t i = 0; i < countof(figures); i++) {
 		table_add(&table, slice_of_string(figures[i].name));
 		for (const struct table_column *side = columns + 1; side->head; side++)
 			table_add(&table, client_text(client, client_find(client, group, side->path), figures[i].path));

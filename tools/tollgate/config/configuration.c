@@ -48,9 +48,8 @@ const char *configuration_find(const struct arguments *arguments)
 	return NULL;
 }
 
-void configuration_print_error(void *context, bool is_error, const char *line)
+void configuration_print_error(void *, bool is_error, const char *line)
 {
-	(void)context;
 	if (is_error)
 		fprintf(stderr, "%s\n", line);
 }

@@ -122,22 +122,18 @@ static void on_request(void *context, struct http_request *request)
 		request, 200, streams ? SLICE("content-type: text/event-stream\r\n") : JSON_HEADER, text_slice(&out));
 }
 
-static void ignore(void *context, struct http_request *request)
+static void ignore(void *, struct http_request *)
 {
-	(void)context;
-	(void)request;
 }
 
-static void on_gone(void *context, struct http_request *request)
+static void on_gone(void *, struct http_request *request)
 {
-	(void)context;
 	http_end(request);
 }
 
-static void write_error(void *context, struct http_request *request, unsigned status, struct slice code,
-	struct slice message, struct text *headers, struct text *body)
+static void write_error(void *, struct http_request *, unsigned, struct slice, struct slice message,
+	struct text *headers, struct text *body)
 {
-	(void)context, (void)request, (void)status, (void)code;
 	text_add(headers, JSON_HEADER);
 	text_append(body, "{\"error\":{\"message\":", QUOTED(message), "}}");
 }

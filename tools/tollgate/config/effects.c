@@ -10,6 +10,7 @@
 #include "tools/tollgate/config/setting.h"
 
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { MEMORY_BYTES_MAX = 64 << 20, PATH_BYTES = 512, SHOWN_BYTES_MAX = 512 };
@@ -135,17 +136,16 @@ static void tell_changes(struct review *review)
 		compare(review, path, row, (const char *)review->before.version.settings + row->offset,
 			(const char *)review->after.version.settings + row->offset);
 	}
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+	for (size_t i = 0; i < countof(kinds); i++)
 		tell_changed_tenants(review, kinds[i]);
 }
 
 /* ---- retention that the file leaves out ---- */
 
-static void tell_kept(struct review *review, const char *path, struct setting written, struct setting kept)
+static void tell_kept(struct review *review, const char *path, struct setting, struct setting kept)
 {
 	struct slice value = setting_print(kept, &review->scratch.one);
 
-	(void)written;
 	warn(review,
 		"the workspace %s keeps its earlier %s of %.*s, because the default would erase data. Set the value "
 		"that you want",

@@ -9,6 +9,7 @@
 #include "tools/tollgate/config/list_auth.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -84,7 +85,7 @@ static void add_model(struct list_fetch *fetch, json_ref model)
 static void read_next_query(struct list_fetch *fetch)
 {
 	fetch->query.size = 0;
-	for (const struct paging *paging = pagings; paging < pagings + sizeof(pagings) / sizeof(pagings[0]); paging++) {
+	for (const struct paging *paging = pagings; paging < pagings + countof(pagings); paging++) {
 		struct slice cursor = chat_member_text(fetch->json, 0, slice_of_string(paging->cursor));
 
 		if (!cursor.size ||

@@ -422,9 +422,8 @@ void run_config_dry_run(struct run_config *config, struct node *node, struct rel
 	settings_free(settings);
 }
 
-static void note_change(void *changed, const char *path, const char *change)
+static void note_change(void *changed, const char *, const char *)
 {
-	(void)path, (void)change;
 	*(bool *)changed = true;
 }
 

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -210,7 +211,7 @@ static const struct handler {
 
 static void dispatch(struct control *control, struct control_request *request)
 {
-	for (size_t i = 0; i < sizeof(handlers) / sizeof(handlers[0]); i++) {
+	for (size_t i = 0; i < countof(handlers); i++) {
 		if (handlers[i].type == request->message.type &&
 			(handlers[i].any_version || request->message.version == CHANNEL_VERSION)) {
 			handlers[i].serve(control, request);

@@ -75,10 +75,8 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 }
 
 /* A retired process does not know which others live, so it never takes over a claim. The client's retry comes here. */
-static bool replaces_nothing(struct slice found, struct slice value)
+static bool replaces_nothing(struct slice, struct slice)
 {
-	(void)found;
-	(void)value;
 	return false;
 }
 

@@ -10,6 +10,7 @@
 #include <linux/fs.h>
 #include <linux/sockios.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -163,13 +164,12 @@ int run_seccomp_load(void)
 	if (!filter)
 		return -ENOMEM;
 	rc = seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1);
-	for (size_t i = 0; rc == 0 && i < sizeof(allowed_if) / sizeof(allowed_if[0]); i++)
+	for (size_t i = 0; rc == 0 && i < countof(allowed_if); i++)
 		rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, allowed_if[i].call, 1, &allowed_if[i].condition);
 	if (rc == 0)
-		rc = allow(filter, allowed, sizeof(allowed) / sizeof(allowed[0]));
+		rc = allow(filter, allowed, countof(allowed));
 	if (rc == 0 && CONFIG(SANITIZE))
-		rc = allow(filter, allowed_with_sanitizers,
-			sizeof(allowed_with_sanitizers) / sizeof(allowed_with_sanitizers[0]));
+		rc = allow(filter, allowed_with_sanitizers, countof(allowed_with_sanitizers));
 	if (rc == 0)
 		rc = seccomp_load(filter);
 	seccomp_release(filter);

@@ -56,11 +56,10 @@ static bool is_listed(const struct comparison *comparison, const char *path)
 						 slice_of_string(edit_print(comparison->edit, "\n%s\n", path)));
 }
 
-static void add_path(void *context, const char *path, const char *change)
+static void add_path(void *context, const char *path, const char *)
 {
 	struct comparison *comparison = context;
 
-	(void)change;
 	if (!is_listed(comparison, path))
 		text_append(&comparison->list, path, "\n");
 }

@@ -9,6 +9,7 @@
 #include "tools/tollgate/config/encrypted.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <yaml.h>
 
@@ -112,7 +113,7 @@ static bool is_label(struct slice word)
 {
 	static const char *const ends[] = {"key", "keys", "secret", "token", "password"};
 
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+	for (size_t i = 0; i < countof(ends); i++)
 		if (slice_equal_nocase(slice_after(word, word.size - strlen(ends[i])), slice_of_string(ends[i])))
 			return true;
 	return false;

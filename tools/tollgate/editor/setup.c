@@ -94,12 +94,10 @@ struct trial {
 	const char *error; /* the first error */
 };
 
-static void on_error(void *context, unsigned line, unsigned column, const char *message)
+static void on_error(void *context, unsigned, unsigned, const char *message)
 {
 	struct trial *trial = context;
 
-	(void)line;
-	(void)column;
 	if (!trial->error)
 		trial->error = edit_print(trial->edit, "%s", message);
 }

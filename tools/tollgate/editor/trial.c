@@ -39,9 +39,8 @@ static struct settings *load_changed(struct edit *edit)
 	return settings;
 }
 
-static void ignore_model(void *context, struct slice name, uint32_t context_window)
+static void ignore_model(void *, struct slice, uint32_t)
 {
-	(void)context, (void)name, (void)context_window;
 }
 
 /* Asks with each credential, or with the wanted one, up to the first failure. False: there is no such credential. */

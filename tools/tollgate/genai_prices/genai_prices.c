@@ -6,6 +6,7 @@
 #include "route/providers/kinds/provider_kind.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -71,7 +72,7 @@ static struct genai_tier lacking_tier_of(const struct section *section, const ch
 	for (; model != JSON_NONE; model = json_next(reader->json, model))
 		if (slice_equal(chat_member_text(reader->json, model, SLICE("id")), slice_of_string(id)))
 			return (struct genai_tier){"priority", .percent = genai_priority_percent(reader, model)};
-	for (size_t i = 0; reader->rules.id && i < sizeof(lacking_tiers) / sizeof(lacking_tiers[0]); i++)
+	for (size_t i = 0; reader->rules.id && i < countof(lacking_tiers); i++)
 		if (strcmp(lacking_tiers[i].provider, reader->rules.id) == 0 &&
 			model_patterns_match(lacking_tiers[i].models, id))
 			return lacking_tiers[i].tier;

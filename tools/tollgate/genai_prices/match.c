@@ -4,6 +4,7 @@
 #include "route/providers/catalog/model_names.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { QUOTED_BYTES_MAX = 100 };
@@ -119,7 +120,7 @@ static bool write_text_rule(struct genai_reader *reader, json_ref value, struct 
 	} forms[] = {{"equals", " ", ""}, {"starts_with", " ", "*"}, {"ends_with", " *", ""}, {"contains", " *", "*"}};
 	struct slice key = json_key(reader->json, value);
 
-	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+	for (size_t i = 0; i < countof(forms); i++) {
 		if (!slice_equal(key, slice_of_string(forms[i].key)))
 			continue;
 		if (!genai_expect(reader, value, JSON_STRING, forms[i].key) ||

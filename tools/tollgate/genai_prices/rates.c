@@ -1,6 +1,7 @@
 /* The rates of genai-prices as one `price` of the catalog: see reader.h. */
 #include "tools/tollgate/genai_prices/reader.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 
 enum { MILLION = 1000000, RATE_MAX = MILLION /* in the data's units; the catalog takes no more */ };
@@ -39,7 +40,7 @@ static const struct unit units[] = {
 	{"input_video_mtok", .per = MILLION},
 };
 
-enum { UNIT_COUNT = sizeof(units) / sizeof(units[0]) };
+enum { UNIT_COUNT = countof(units) };
 
 static const struct unit *unit_of(struct slice key)
 {

@@ -7,6 +7,7 @@
 #include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/client/environment_proxy.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 static bool has_memory(struct import *im)
@@ -36,7 +37,7 @@ static void close_import(struct import *im)
 	struct trie *indexes[] = {&im->present_teams.by_id, &im->present_keys.by_id, &im->present_models.by_id,
 		&im->unknown.by_id, &im->owners, &im->teams, &im->members, &im->groups, &im->model_entries};
 
-	for (size_t i = 0; i < sizeof(indexes) / sizeof(indexes[0]); i++)
+	for (size_t i = 0; i < countof(indexes); i++)
 		trie_fini(indexes[i]);
 	for (enum import_list list = 0; list < LITELLM_LISTS; list++)
 		trie_fini(&im->source[list].by_id);

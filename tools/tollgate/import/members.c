@@ -6,6 +6,7 @@
 
 #include "tools/tollgate/cli/terminal.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { KNOWN_MAJOR = 1, KNOWN_MINOR = 116, SHOWN_BYTES = 100 };
@@ -92,7 +93,7 @@ static void walk_inner(const struct row_walk *walk, json_ref member)
 {
 	const struct json_parser *json = walk->im->litellm.parser;
 
-	for (size_t i = 0; i < sizeof(inner_objects) / sizeof(inner_objects[0]); i++) {
+	for (size_t i = 0; i < countof(inner_objects); i++) {
 		if (!slice_equal(json_key(json, member), slice_of_string(inner_objects[i].name)) ||
 			(inner_objects[i].only_in != LITELLM_LISTS && inner_objects[i].only_in != walk->list))
 			continue;

@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "route/settings/text.h"
 
+#include <stdcountof.h>
 #include <unistd.h>
 
 enum { TRIES = 3, TIMEOUT_S = 300 };
@@ -137,7 +138,7 @@ static bool check_members(struct import *im, const char *path, const struct item
 		bool has_rows = !*member->name ||
 				words_contain("litellm_budget_table team_memberships budget_limits", member->name);
 
-		for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]); i++)
+		for (size_t i = 0; i < countof(shapes); i++)
 			if (words_contain(shapes[i].members, member->name) && !shapes[i].fits(member))
 				return fail_at_shape(im, path, member->name, shapes[i].expected);
 		if (has_rows && !check_members(im, path, member))

@@ -3,6 +3,7 @@
 
 #include "route/settings/text.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 static const struct group_form {
@@ -44,7 +45,7 @@ static struct import_object *read_group(struct import *im, const struct group_fo
 
 void import_join_groups(struct import *im, struct import_object *object, const struct item *row)
 {
-	for (size_t i = 0; i < sizeof(group_forms) / sizeof(group_forms[0]); i++) {
+	for (size_t i = 0; i < countof(group_forms); i++) {
 		const char *id = item_text(row, group_forms[i].id), *place;
 		struct import_object *group;
 

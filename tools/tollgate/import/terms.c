@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/text.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -124,7 +125,7 @@ static void add_limits(struct import *im, struct import_object *object, const st
 	static const char *const limits[][2] = {{"rpm_limit", "limits.rpm"}, {"tpm_limit", "limits.tpm"},
 		{"max_parallel_requests", "limits.concurrency"}};
 
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+	for (size_t i = 0; i < countof(limits); i++) {
 		const struct item *setting = own_or_linked(row, limits[i][0]);
 		double limit = setting ? strtod(setting->text, NULL) : 0;
 
@@ -140,7 +141,7 @@ void terms_take_model_limits(struct import *im, struct import_object *key, struc
 {
 	static const char *const limits[][2] = {{"model_rpm_limit", "limits.rpm"}, {"model_tpm_limit", "limits.tpm"}};
 
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+	for (size_t i = 0; i < countof(limits); i++) {
 		const struct item *by_model = item_member(metadata, limits[i][0]);
 		double lowest = LIMIT_MOST;
 
@@ -210,7 +211,7 @@ static const struct {
 
 static void note_others(struct import *im, struct import_object *object, const struct item *row)
 {
-	for (size_t i = 0; i < sizeof(other_settings) / sizeof(other_settings[0]); i++) {
+	for (size_t i = 0; i < countof(other_settings); i++) {
 		const char *path = other_settings[i].path, *hint = other_settings[i].hint;
 
 		if (!tree_has(row, path))
@@ -254,7 +255,7 @@ void terms_inherit_no_window(struct import *im, struct item *budget)
 	static const char *const windows[] = {"daily_usd", "weekly_usd", "monthly_usd"};
 	struct item *others = tree_list(im);
 
-	for (size_t i = 0; budget && i < sizeof(windows) / sizeof(windows[0]); i++)
+	for (size_t i = 0; budget && i < countof(windows); i++)
 		if (!item_member(budget, windows[i]))
 			tree_add_text(im, others, windows[i]);
 	if (others->first)

@@ -5,6 +5,7 @@
 #include "route/settings/load.h"
 #include "route/settings/text.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #define DROP_PARAMS_DIFFERENCE                                                                                         \
@@ -235,7 +236,7 @@ static void read_azure_url(struct adapter *a, const char *url, struct item *draf
 		const char *before, *path;
 	} parts[] = {{AZURE_DEPLOYMENTS, "deployments.upstream_model"}, {"api-version=", "providers.api_version"}};
 
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+	for (size_t i = 0; i < countof(parts); i++) {
 		const char *at = strstr(url, parts[i].before), *part = at ? at + strlen(parts[i].before) : "";
 
 		if (*part)

@@ -9,6 +9,7 @@
 #include "route/settings/text.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -242,7 +243,7 @@ static const char *add_authentication(struct adapter *a, struct item *entry, str
 		return people_sign_in(entry) ? add_user_oauth(a, entry, server) : add_identity(a, entry, server);
 	if (strcmp(type, "oauth2_token_exchange") == 0)
 		return "token_exchange needs single sign-on: translate the file, and see docs/mcp-callers.md";
-	for (size_t row = 0; row < sizeof(schemes) / sizeof(schemes[0]); row++)
+	for (size_t row = 0; row < countof(schemes); row++)
 		if (strcmp(type, schemes[row].type) == 0)
 			return add_credential(a, entry, server, row);
 	return "its auth_type has no equivalent: a server gets fixed headers, or tokens of OAuth";
@@ -372,7 +373,7 @@ static const char *fill_server(struct adapter *a, struct item *entry, struct ite
 	if (!check_name(slice_of_string(entry->name)))
 		return "the name is invalid (expected " EXPECTED_NAME ")";
 	item_set(a, server, "name", item_string(a, entry->name, entry));
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+	for (size_t i = 0; i < countof(parts); i++) {
 		const char *why = parts[i](a, entry, server);
 
 		if (why)

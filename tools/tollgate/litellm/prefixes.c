@@ -1,4 +1,6 @@
 /* Finds the service of an entry of model_list, by the prefix of its model or else by the model's name. */
+#include <stdcountof.h>
+
 #include "tools/tollgate/litellm/internal.h"
 #include "tools/tollgate/litellm/services.h"
 
@@ -39,7 +41,7 @@ static const struct service *find_prefixed(
 		draft_default(a, draft, "name", prefix);
 		return service_of_prefix("other");
 	}
-	for (size_t i = 0; i < sizeof(other_apis) / sizeof(other_apis[0]); i++) {
+	for (size_t i = 0; i < countof(other_apis); i++) {
 		if (strcmp(prefix, other_apis[i].prefix) != 0 || !globs_match(other_apis[i].models, *model))
 			continue;
 		if (other_apis[i].has_route)
@@ -51,7 +53,7 @@ static const struct service *find_prefixed(
 
 static const struct service *find_unprefixed(const struct item *params, const char *model)
 {
-	for (size_t i = 0; i < sizeof(unprefixed) / sizeof(unprefixed[0]); i++)
+	for (size_t i = 0; i < countof(unprefixed); i++)
 		if (globs_match(unprefixed[i].models, model))
 			return service_find(unprefixed[i].service);
 	if (item_member(params, "api_base"))

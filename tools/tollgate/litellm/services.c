@@ -1,5 +1,7 @@
 #include "tools/tollgate/litellm/services.h"
 
+#include <stdcountof.h>
+
 #include "core/slice.h"
 
 #define COMPATIBLE "openai_compatible"
@@ -100,7 +102,7 @@ int service_base_length(const char *url)
 	static const char *const operations[] = {"/chat/completions", "/v1/messages", "/v1/chat", "/v2/chat"};
 	const char *end = strstr(url, AZURE_DEPLOYMENTS);
 
-	for (size_t i = 0; !end && i < sizeof(operations) / sizeof(operations[0]); i++) {
+	for (size_t i = 0; !end && i < countof(operations); i++) {
 		const char *at = strstr(url, operations[i]);
 
 		if (at && strcspn(at + strlen(operations[i]), "/?") == 0)

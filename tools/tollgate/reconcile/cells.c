@@ -6,6 +6,7 @@
 #include "tools/tollgate/reconcile/comparison.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 
 enum { CELL_BYTES = 96, FIRST_YEAR = 2000, LAST_YEAR = 2099, HOUR_S = 3600 };
 
@@ -34,7 +35,7 @@ static struct slice plain(struct slice cell, struct text text)
 {
 	static const char *const signs[][2] = {
 		{"\u00a0", " "}, {"\u202f", " "}, {"\u2009", " "}, {"\u2212", "-"}, {"\u2013", "-"}, {"\u2019", "'"}};
-	enum { SIGNS = sizeof(signs) / sizeof(signs[0]) };
+	enum { SIGNS = countof(signs) };
 
 	while (cell.size && !text.full) {
 		unsigned i = isascii(*cell.data) ? SIGNS : 0;

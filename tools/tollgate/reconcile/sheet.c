@@ -117,12 +117,11 @@ static void add_cell(void *bytes, size_t size, void *context)
 	}
 }
 
-static void end_row(int end, void *context)
+static void end_row(int, void *context)
 {
 	struct sheet *sheet = context;
 	const char *at = sheet->texts;
 
-	(void)end;
 	for (struct slice *cell = sheet->row->cells; cell < sheet->row->cells + sheet->row->count; cell++) {
 		cell->data = at;
 		at += cell->size;

@@ -5,6 +5,7 @@
 #include "tools/tollgate/cli/commands.h"
 
 #include <limits.h>
+#include <stdcountof.h>
 #include <unistd.h>
 
 enum { TIMEOUT_S = 10, DAY_S = 86400 };
@@ -47,7 +48,7 @@ void top_print_summary(const struct frame *frame, struct terminal terminal, FILE
 	snprintf(lines[2], TOP_LINE_BYTES, "latency in ms: p50 %s, p95 %s, p99 %s; first token p50 %s",
 		cell(total, TRAFFIC_P50), cell(total, TRAFFIC_P95), cell(total, TRAFFIC_P99),
 		cell(total, TRAFFIC_TTFT));
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+	for (size_t i = 0; i < countof(lines); i++) {
 		terminal_print_cut(slice_of_string(lines[i]), terminal.width ? terminal.width : UINT_MAX, to);
 		fputc('\n', to);
 	}

@@ -5,6 +5,7 @@
 #include "tools/tollgate/top/frame.h"
 
 #include <math.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { SAMPLES_MAX = 2000, CALL_S_MAX = 600 /* few calls take longer */ };
@@ -30,7 +31,7 @@ static struct slice model_of(const struct client *client, json_ref receipt)
 	static const char *const paths[] = {"execution.model", "routing.requested_model", "endpoint"};
 	size_t i = 0;
 
-	while (i + 1 < sizeof(paths) / sizeof(paths[0]) && client_find(client, receipt, paths[i]) == JSON_NONE)
+	while (i + 1 < countof(paths) && client_find(client, receipt, paths[i]) == JSON_NONE)
 		i++;
 	return client_text(client, receipt, paths[i]);
 }

@@ -2,6 +2,7 @@
 #include "tools/tollgate/verify/verify.h"
 
 #include <sys/param.h>
+#include <stdcountof.h>
 #include <unistd.h>
 
 enum { HELD_BACK_MS = 150, CALLS_PER_DEPLOYMENT = 4 };
@@ -375,7 +376,7 @@ static void complete_billing(struct verification *v, enum verify_api api)
 
 void verify_run_checks(struct verification *v, bool with_long)
 {
-	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+	for (size_t i = 0; i < countof(steps); i++)
 		for (v->target = v->targets; v->target; v->target = v->target->next)
 			if (with_long || steps[i].check != VERIFY_LONG)
 				run_step_at_target(v, &steps[i]);

@@ -6,6 +6,7 @@
 
 #include <limits.h>
 #include <sys/param.h>
+#include <stdcountof.h>
 #include <unistd.h>
 
 enum { PART_BYTES = 256 << 10, EVENT_BYTES = 1 << 20, TRANSCRIPT_BYTES = 16 << 20 };
@@ -31,7 +32,7 @@ static bool allocate_exchange(struct reception *reception)
 	config_memory_fini(&x->memory);
 	*x = (struct verify_exchange){0};
 	config_memory_init(&x->memory, HTTP_GET_BYTES_MAX);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+	for (size_t i = 0; i < countof(parts); i++)
 		*parts[i] = config_text(&x->memory, PART_BYTES);
 	for (unsigned i = 0; i < VERIFY_CALLS_MAX; i++)
 		r->calls[i] = (struct verify_call){config_text(&x->memory, PART_BYTES / 8),
@@ -80,7 +81,7 @@ static void take_head(void *context, const struct http_head *head)
 		take_id(x, verify_text(&reception->v->caller, 0, "request_id"));
 	verify_copy(x->dropped, sizeof(x->dropped), http_header(head, SLICE("x-gateway-dropped")));
 	text_format(&x->transcript, "--- response %u after %" PRIu64 " ms\n", x->status, elapsed_ms(reception));
-	for (size_t i = 0; i < sizeof(saved) / sizeof(saved[0]); i++) {
+	for (size_t i = 0; i < countof(saved); i++) {
 		struct slice value = http_header(head, slice_of_string(saved[i]));
 
 		if (value.size)

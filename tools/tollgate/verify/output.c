@@ -4,6 +4,7 @@
 #include "tools/tollgate/verify/verify.h"
 
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #define CLEAR_LINE "\r\033[K"
@@ -16,7 +17,7 @@ void verify_hide_secrets(const struct verification *v, char *text, size_t size)
 {
 	const char *const secrets[] = {v->caller.bearer, v->admin->bearer};
 
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {
+	for (size_t i = 0; i < countof(secrets); i++) {
 		size_t bytes = strlen(secrets[i]);
 
 		for (char *at = text; bytes && (at = memmem(at, size - (size_t)(at - text), secrets[i], bytes));

@@ -1,6 +1,7 @@
 /* The actors' own WebSocket frames: the examples of RFC 6455, what is refused, and every form of a length. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
@@ -29,17 +30,15 @@ static void expect(struct slice input, enum frame_sender sender, struct slice wa
 	frames_free(&frames);
 }
 
-static void test_examples(void **state)
+static void test_examples(void **)
 {
-	(void)state;
 	expect(SLICE("\x81\x05Hello"), FROM_SERVER, SLICE("[Hello]"));
 	expect(SLICE("\x81\x85\x37\xfa\x21\x3d\x7f\x9f\x4d\x51\x58"), FROM_CLIENT, SLICE("[Hello]"));
 	expect(SLICE("\x01\x03Hel\x89\x01p\x80\x02lo\x88\x02\x03\xe9"), FROM_SERVER, SLICE("[Hello]1001"));
 }
 
-static void test_faults(void **state)
+static void test_faults(void **)
 {
-	(void)state;
 	expect(SLICE("\x81\x01x"), FROM_CLIENT, SLICE("!"));          /* not masked */
 	expect(SLICE("\x81\x81mmmmx"), FROM_SERVER, SLICE("!"));      /* masked */
 	expect(SLICE("\x81\x7e\x00\x01x"), FROM_SERVER, SLICE("!"));  /* a long form of a short length */
@@ -49,12 +48,11 @@ static void test_faults(void **state)
 	expect(SLICE("\x09\x00"), FROM_SERVER, SLICE("!"));           /* a split ping */
 }
 
-static void test_lengths(void **state)
+static void test_lengths(void **)
 {
 	static const int sizes[] = {1, 125, 126, 65535, 65536};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+	for (size_t i = 0; i < countof(sizes); i++) {
 		struct bytes wanted = {0}, whole = {0}, split = {0};
 
 		bytes_print(&wanted, "[%0*d]", sizes[i], 7);

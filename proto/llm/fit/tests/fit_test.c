@@ -240,7 +240,7 @@ static void cache_marks(void **state)
 	check(*state, rows, COUNT(rows));
 }
 
-static void only_the_first_format_call_is_the_text(void **state)
+static void only_the_first_format_call_is_the_text(void **)
 {
 	struct fit_changes changes = {.format_tool = SLICE("json")};
 	struct chat_part again = {.kind = CHAT_TOOL_CALL, .name = SLICE("json"), .arguments = SLICE("{}")};
@@ -249,7 +249,6 @@ static void only_the_first_format_call_is_the_text(void **state)
 	struct chat_part preamble = {.next = &call, .kind = CHAT_TEXT, .text = SLICE("Here:")};
 	struct chat_answer answer = {.parts = {&preamble, &again}, .finish = CHAT_FINISH_TOOLS};
 
-	(void)state;
 	assert_int_equal(fit_restore_answer(&changes, NULL, &answer), 0);
 	expect_text(0, answer.parts.first->text, "{ }");
 	assert_null(answer.parts.first->next);

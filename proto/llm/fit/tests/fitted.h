@@ -2,6 +2,8 @@
 #ifndef PROTO_LLM_FIT_TESTS_FITTED_H
 #define PROTO_LLM_FIT_TESTS_FITTED_H
 
+#include <stdcountof.h>
+
 #include "proto/llm/fit/fit.h"
 
 static inline const struct fit_rules *rules_of(const struct chat_dialect *dialect)
@@ -12,7 +14,7 @@ static inline const struct fit_rules *rules_of(const struct chat_dialect *dialec
 	} table[] = {{"anthropic", &fit_anthropic}, {"bedrock", &fit_bedrock}, {"cohere", &fit_cohere},
 		{"gemini", &fit_gemini}, {"mistral", &fit_mistral}, {"responses", &fit_responses}};
 
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+	for (size_t i = 0; i < countof(table); i++)
 		if (strcmp(dialect->name, table[i].dialect) == 0)
 			return table[i].rules;
 	return &fit_openai;

@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -42,7 +43,7 @@ static void expect_tools(const char *document, const char *expected)
 	assert_string_equal(listed, expected);
 }
 
-static void test_places(void **state)
+static void test_places(void **)
 {
 	static const char *const documents[] = {
 		"{'tools':[{'type':'mcp'}]}",
@@ -57,23 +58,20 @@ static void test_places(void **state)
 		"definition':{'type':'mcp'}}}]}]}]}",
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(documents) / sizeof(documents[0]); i++)
+	for (size_t i = 0; i < countof(documents); i++)
 		expect_tools(documents[i], "mcp provider;");
 }
 
-static void test_what_is_no_tool(void **state)
+static void test_what_is_no_tool(void **)
 {
-	(void)state;
 	expect_tools("{'tools':null,'input':'tools','messages':[1,null,{'content':7}]}", "");
 	expect_tools("{'input':[{'type':'mcp_list_tools','tools':[{'name':'a'}]},{'type':'additional_tools'}]}", "");
 	expect_tools("{'messages':[{'content':[{'type':'tool_use','input':{'tools':[{'type':'mcp'}]}}]}]}", "");
 	expect_tools("{'messages':[{'content':[{'type':'tool_addition','tool':{'type':'tool_reference'}}]}]}", "");
 }
 
-static void test_runners(void **state)
+static void test_runners(void **)
 {
-	(void)state;
 	expect_tools("{'tools':[{'name':'a'},{'type':'bash_20991231'},{'type':'browser_toolset_20260801'}]}",
 		" caller;bash_20991231 caller;browser_toolset_20260801 set;");
 	expect_tools("{'tools':[{'type':'function_runner'},{'type':''},{'type':'advisor_20991231'}]}",

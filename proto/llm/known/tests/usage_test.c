@@ -114,11 +114,10 @@ static void check_row(struct json_parser *json, const struct known_usage *row)
 		fail_msg("%s: %s, then %s", row->path, before.text, after.text);
 }
 
-static void test_rows(void **state)
+static void test_rows(void **)
 {
 	struct json_parser *json = json_parser_open(DOCUMENT_BYTES);
 
-	(void)state;
 	assert_non_null(json);
 	for (const struct known_usage *row = known_usages; row->path; row++)
 		check_row(json, row);

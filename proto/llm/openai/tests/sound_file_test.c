@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #include <cmocka.h>
@@ -183,29 +184,27 @@ static uint64_t ms_in_pieces(struct slice rest, size_t piece_bytes)
 	return sound_file_ms(&recording);
 }
 
-static void test_each_format_in_any_pieces(void **state)
+static void test_each_format_in_any_pieces(void **)
 {
 	static const size_t sizes[] = {1, 2, 3, 7, 64, 1000, FILE_BYTES_MAX};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+	for (size_t i = 0; i < countof(files); i++) {
 		struct text file = file_at(i);
 
-		for (size_t s = 0; s < sizeof(sizes) / sizeof(sizes[0]); s++)
+		for (size_t s = 0; s < countof(sizes); s++)
 			if (ms_in_pieces(text_slice(&file), sizes[s]) != files[i].ms)
 				fail_msg("file %zu in pieces of %zu: %llu ms", i, sizes[s],
 					(unsigned long long)ms_in_pieces(text_slice(&file), sizes[s]));
 	}
 }
 
-static void test_damaged_files_do_not_depend_on_their_pieces(void **state)
+static void test_damaged_files_do_not_depend_on_their_pieces(void **)
 {
 	struct rand rand = {0};
 
-	(void)state;
 	rand_seed(&rand, SEED);
 	print_message("seed %d\n", SEED);
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+	for (size_t i = 0; i < countof(files); i++) {
 		for (unsigned round = 0; round < DAMAGES; round++) {
 			struct text file = file_at(i);
 

@@ -145,10 +145,8 @@ static void of_answers(void **state)
 	}
 }
 
-static void ignore(struct chat_sink *sink, const struct chat_event *event)
+static void ignore(struct chat_sink *, const struct chat_event *)
 {
-	(void)sink;
-	(void)event;
 }
 
 /* The event that reports a stream's usage holds it as a whole answer does. */
@@ -181,11 +179,10 @@ static void of_streams(void **state)
 }
 
 /* A client can ask for long reasoning and no text. */
-static void silence_after_reasoning_is_paid(void **state)
+static void silence_after_reasoning_is_paid(void **)
 {
 	const struct usage reasoned = {.present = true, .completion_tokens = 5000, .reasoning_tokens = 5000};
 
-	(void)state;
 	assert_false(judge_silence_fails(CHAT_FINISH_STOP, &reasoned, false));
 	assert_true(judge_silence_fails(CHAT_FINISH_STOP, &(struct usage){.present = true}, false));
 }

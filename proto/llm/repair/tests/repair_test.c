@@ -14,17 +14,15 @@ enum { COUNT = 5000, ARENA_BYTES = 8 << 20 };
 static struct arena_pool pool;
 static struct arena arena;
 
-static int open_arena(void **state)
+static int open_arena(void **)
 {
-	(void)state;
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, ARENA_BYTES);
 	return 0;
 }
 
-static int close_arena(void **state)
+static int close_arena(void **)
 {
-	(void)state;
 	arena_fini(&arena);
 	arena_pool_fini(&pool);
 	return 0;
@@ -53,9 +51,8 @@ static void expect_one_pass(enum api api, struct slice answer)
 	json_parser_close(json);
 }
 
-static void thousands_of_calls_are_repaired_in_one_pass(void **state)
+static void thousands_of_calls_are_repaired_in_one_pass(void **)
 {
-	(void)state;
 	expect_one_pass(API_CHAT_COMPLETIONS,
 		repeated("{\"choices\":[{\"message\":{\"tool_calls\":[", "{\"function\":{}}", "]}}]}"));
 	expect_one_pass(API_MESSAGES, repeated("{\"content\":[", "{\"type\":\"tool_use\",\"id\":null}", "]}"));
@@ -63,12 +60,11 @@ static void thousands_of_calls_are_repaired_in_one_pass(void **state)
 		API_RESPONSES, repeated("{\"output\":[", "{\"type\":\"function_call\",\"arguments\":{}}", "]}"));
 }
 
-static void names_are_listed_whole_or_not_at_all(void **state)
+static void names_are_listed_whole_or_not_at_all(void **)
 {
 	struct slice tools =
 		SLICE("[{\"name\":\"get\",\"p\":{\"name\":{},\"r\":[\"name\",\"x\"]}},{\"name\" :\n\"get_all\"}]");
 
-	(void)state;
 	assert_string_equal(call_pieces_list_names(tools, &arena).data, "get\"get_all\"");
 	assert_string_equal(call_pieces_list_names(repeated("[", "{\"name\":\"get_all\"}", "]"), &arena).data, "");
 }

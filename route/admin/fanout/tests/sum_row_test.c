@@ -31,7 +31,7 @@ static void expect_sum(const char *const *rows, const char *expected)
 }
 
 /* Each figure has another value, so two rows of the table cannot share a place unnoticed. */
-static void every_figure_is_read_added_and_printed(void **state)
+static void every_figure_is_read_added_and_printed(void **)
 {
 	const char *row =
 		"{\"requests\":1,\"prompt_tokens\":2,\"completion_tokens\":3,\"spend_usd\":40000000.000000001,"
@@ -39,7 +39,6 @@ static void every_figure_is_read_added_and_printed(void **state)
 		"\"prompt_cache_savings_usd\":9,\"savings_usd\":-7,\"errors\":10,\"deleted\":11,\"cached_tokens\":12,"
 		"\"cache_write_tokens\":13,\"prompt_cache_miss_usd\":0.14,\"of_a_later_release\":15}";
 
-	(void)state;
 	expect_sum((const char *[]){row, row, NULL},
 		"\"requests\":2,\"prompt_tokens\":4,\"completion_tokens\":6,\"spend_usd\":80000000.000000002,"
 		"\"cache_savings_usd\":10,\"cache_cost_usd\":12,\"routing_savings_usd\":-14,\"routing_cost_usd\":16,"
@@ -47,9 +46,8 @@ static void every_figure_is_read_added_and_printed(void **state)
 		"\"cache_write_tokens\":26,\"prompt_cache_miss_usd\":0.28");
 }
 
-static void a_row_without_spend_gets_no_savings(void **state)
+static void a_row_without_spend_gets_no_savings(void **)
 {
-	(void)state;
 	expect_sum((const char *[]){"{\"requests\":2,\"errors\":1}", NULL}, "\"requests\":2,\"errors\":1");
 }
 

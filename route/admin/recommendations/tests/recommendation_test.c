@@ -9,7 +9,7 @@
 static struct recommendation read_back;
 static char memory[RECOMMENDATION_BYTES_MAX];
 
-static void a_record_of_version_1_is_read(void **state)
+static void a_record_of_version_1_is_read(void **)
 {
 	/* The version, kind, status and target; the time; then the estimate and four baselines; then five texts. */
 	static const char record[] = "\x01\x05\x01\x01"
@@ -19,7 +19,6 @@ static void a_record_of_version_1_is_read(void **state)
 				     "{\"budget\":{\"monthly_usd\":409.21}}\0";
 	struct text json = text_over(memory, sizeof(memory) - 1);
 
-	(void)state;
 	assert_true(recommendation_decode(slice_of(record, sizeof(record) - 1), &read_back));
 	assert_int_equal(read_back.before[3], 4);
 	recommendation_print(&read_back, false, &json);
@@ -35,11 +34,10 @@ static void a_record_of_version_1_is_read(void **state)
 		assert_false(recommendation_decode(slice_of(record, size), &read_back));
 }
 
-static void a_record_keeps_everything(void **state)
+static void a_record_keeps_everything(void **)
 {
 	static struct recommendation draft;
 
-	(void)state;
 	recommendation_begin(&draft, RECOMMEND_CHEAPER_MODEL, SLICE("small large"));
 	recommendation_target(&draft, TARGET_MODEL, "large");
 	recommendation_append(&draft, "fallback", "\"%s\"", "small");

@@ -6,13 +6,13 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
 enum { TODAY = 20898 }; /* 2027-03-21, with 11 days of its month to go */
 #define NOW_NS (TODAY * LIMIT_DAY_NS)
 #define USD INT64_C(1000000000)
-#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
 			   "providers:\n"
@@ -38,12 +38,11 @@ static struct spending {
 	int64_t daily_nusd;
 } spending;
 
-static struct counter total(struct review *unused, struct scan_counter name, uint32_t first_day, uint32_t end_day)
+static struct counter total(struct review *, struct scan_counter name, uint32_t first_day, uint32_t end_day)
 {
 	int64_t days =
 		(int64_t)MIN(end_day ? end_day : UINT32_MAX, spending.end_day) - MAX(first_day, spending.first_day);
 
-	(void)unused;
 	assert_int_equal(name.dimension, COUNTER_KEY);
 	return (struct counter){.receipts = MAX(days, 0), .spend_nusd = MAX(days, 0) * spending.daily_nusd};
 }
@@ -145,12 +144,11 @@ static struct recommendation cheaper(unsigned shadows, unsigned agreed, unsigned
 	return conclude(RECOMMEND_CHEAPER_MODEL);
 }
 
-static void cheaper_model(void **state)
+static void cheaper_model(void **)
 {
 	struct recommendation found = cheaper(20, 18, 5, BUCKET_SIMPLE);
 	struct receipt ruled = served("small");
 
-	(void)state;
 	assert_int_equal(found.estimate, 500 * USD);
 	assert_false(found.trial);
 	assert_true(cheaper(19, 0, 30, BUCKET_SIMPLE).trial);
@@ -168,11 +166,10 @@ static void cheaper_model(void **state)
 }
 
 /* A batch of hard requests has few samples. The many samples of a quiet hour must not speak for it. */
-static void samples_stand_for_their_hour(void **state)
+static void samples_stand_for_their_hour(void **)
 {
 	struct receipt later;
 
-	(void)state;
 	begin(false);
 	for (int bucket = -1; bucket <= BUCKET_SIMPLE; bucket++) {
 		later = asked("large", bucket);
@@ -202,12 +199,11 @@ static struct recommendation repeats(unsigned count, unsigned samples, unsigned 
 	return conclude(RECOMMEND_CACHE);
 }
 
-static void cache(void **state)
+static void cache(void **)
 {
 	const struct recommendation found = repeats(11, 11, 1, 0);
 	struct receipt hit = served("small");
 
-	(void)state;
 	assert_int_equal(found.estimate, 100 * USD);
 	assert_int_equal(repeats(10, 10, 1, 0).estimate, 0);
 	assert_int_equal(repeats(101, 11, 6, 0).estimate, 500 * USD);
@@ -237,9 +233,8 @@ static struct recommendation conversation(unsigned later_turns, unsigned step, u
 	return conclude(RECOMMEND_PROMPT_CACHE);
 }
 
-static void cache_marks(void **state)
+static void cache_marks(void **)
 {
-	(void)state;
 	for (unsigned step = 1; step < 11; step++)
 		assert_int_equal(conversation(11, step, NS_PER_S).estimate, 550 * USD);
 	assert_int_equal(conversation(10, 1, NS_PER_S).estimate, 0);
@@ -261,11 +256,10 @@ static struct recommendation failures(unsigned count, unsigned served_count, uin
 	return conclude(RECOMMEND_FALLBACK);
 }
 
-static void fallback(void **state)
+static void fallback(void **)
 {
 	const struct recommendation found = failures(5, 15, FAILED_BY_PROVIDER);
 
-	(void)state;
 	assert_string_equal(found.subject, "other small");
 	assert_int_equal(found.estimate, 25000);
 	assert_int_equal(failures(4, 0, FAILED_BY_PROVIDER).estimate, 0);
@@ -295,12 +289,11 @@ static struct recommendation race(unsigned count, uint64_t other_ms, uint64_t ot
 	return conclude(RECOMMEND_FASTER_DEPLOYMENT);
 }
 
-static void faster_deployment(void **state)
+static void faster_deployment(void **)
 {
 	const struct recommendation found = race(10, 3000, 100, 1);
 	struct receipt moved = served("both");
 
-	(void)state;
 	assert_string_equal(found.subject, "both api");
 	assert_int_equal(found.estimate, 1000000);
 	assert_int_equal(race(9, 3000, 100, 1).estimate, 0);
@@ -311,12 +304,11 @@ static void faster_deployment(void **state)
 	assert_int_equal(outcome_after(found, moved), 900000);
 }
 
-static void rows_are_bounded(void **state)
+static void rows_are_bounded(void **)
 {
 	struct receipt receipt;
 	char id[16];
 
-	(void)state;
 	begin(false);
 	receipt = served("small");
 	for (unsigned i = 0; i < TRAFFIC_ROWS_MAX + 100; i++) {
@@ -340,20 +332,18 @@ static struct recommendation by_totals(enum recommendation_kind kind, struct spe
 	return conclude(kind);
 }
 
-static void idle_key(void **state)
+static void idle_key(void **)
 {
-	(void)state;
 	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 14, 0}, false).estimate, 1);
 	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 14, 0}, true).estimate, 0);
 	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 13, 0}, false).estimate, 0);
 	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){0}, false).estimate, 0);
 }
 
-static void budget(void **state)
+static void budget(void **)
 {
 	const struct recommendation found = by_totals(RECOMMEND_BUDGET, (struct spending){1, TODAY, 12 * USD}, false);
 
-	(void)state;
 	assert_int_equal(found.estimate, (31 * 12 - 300) * USD);
 	assert_non_null(strstr(found.title, "runs out on 2027-03-26"));
 	assert_string_equal(found.patch, ""); /* the file declares it */
@@ -362,7 +352,7 @@ static void budget(void **state)
 	assert_int_equal(by_totals(RECOMMEND_BUDGET, (struct spending){1, TODAY - 7, 23 * USD}, false).estimate, 0);
 }
 
-static void wide_key(void **state)
+static void wide_key(void **)
 {
 	static const struct {
 		const char *model;
@@ -380,8 +370,7 @@ static void wide_key(void **state)
 		{"small", 100, .young = true},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct receipt receipt;
 
 		begin(cases[i].in_cluster);
@@ -410,12 +399,11 @@ static struct recommendation prefixes(const char *model, unsigned distinct, unsi
 	return conclude(RECOMMEND_PROMPT_CACHE);
 }
 
-static void prompt_cache(void **state)
+static void prompt_cache(void **)
 {
 	const struct recommendation found = prefixes("small", 1, 1, 0);
 	struct receipt cached = served("small");
 
-	(void)state;
 	assert_int_equal(found.estimate, 10 * 16 * 5 * 1024 * USD / 1000000);
 	assert_int_equal(prefixes("small", 2, 0, 0).estimate, 0);
 	assert_int_equal(prefixes("small", 1, 2, 0).estimate, 0);
@@ -441,12 +429,11 @@ static struct recommendation nights(unsigned days, uint64_t night_ms, uint64_t n
 	return conclude(RECOMMEND_SLOW_HOURS);
 }
 
-static void slow_hours(void **state)
+static void slow_hours(void **)
 {
 	const struct recommendation found = nights(3, 2500, 100);
 	struct receipt moved = served("large");
 
-	(void)state;
 	assert_int_equal(found.estimate, 1500000);
 	assert_string_equal(found.title, "api is slow with small at 23:00-02:00 UTC");
 	assert_int_equal(nights(3, 1900, 100).estimate, 0);
@@ -470,12 +457,11 @@ static struct recommendation rack(const char *model, unsigned calls, bool in_clu
 	return conclude(RECOMMEND_GPU);
 }
 
-static void gpu_break_even(void **state)
+static void gpu_break_even(void **)
 {
 	const struct recommendation found = rack("own", 36, false);
 	struct receipt busier = served("own");
 
-	(void)state;
 	assert_int_equal(found.estimate, 360 * USD);
 	assert_non_null(strstr(found.description, "utilisation is 25.0 %, and it breaks even at 50.0 %"));
 	assert_int_equal(rack("own", 73, false).estimate, 0);
@@ -485,23 +471,20 @@ static void gpu_break_even(void **state)
 	assert_int_equal(outcome_after(found, busier), 140 * USD);
 }
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	print_error("%u:%u: %s\n", line, column, message);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	settings = settings_parse(slice_of_string(yaml), complain, NULL, NULL);
 	world = settings ? world_open(settings, &(struct tenant_tables){0}, NULL) : NULL;
 	return world ? 0 : -1;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	review_fini(&review);
 	world_close(world);
 	settings_free(settings);

@@ -20,11 +20,10 @@ static void set_voters(struct majority_state *state, unsigned count)
 	majority_state_apply(state, &decree);
 }
 
-static void a_full_set_keeps_its_lowest_ids_in_order(void **unused)
+static void a_full_set_keeps_its_lowest_ids_in_order(void **)
 {
 	struct majority_voters voters = {0};
 
-	(void)unused;
 	for (uint64_t i = 0; i < 40; i++)
 		majority_voters_add(&voters, 1 + i * 7 % 20);
 	assert_int_equal(voters.count, MAJORITY_VOTERS_MAX);
@@ -32,11 +31,10 @@ static void a_full_set_keeps_its_lowest_ids_in_order(void **unused)
 		assert_int_equal(voters.ids[i], i + 1);
 }
 
-static void pledges_are_void_after_a_time_with_too_few_voters(void **unused)
+static void pledges_are_void_after_a_time_with_too_few_voters(void **)
 {
 	struct majority_state state = {0};
 
-	(void)unused;
 	set_voters(&state, 3);
 	set_voters(&state, 4);
 	set_voters(&state, 3);
@@ -46,11 +44,10 @@ static void pledges_are_void_after_a_time_with_too_few_voters(void **unused)
 	assert_int_equal(state.pledges_since, state.number);
 }
 
-static void a_node_that_fails_often_displaces_no_other_epoch(void **unused)
+static void a_node_that_fails_often_displaces_no_other_epoch(void **)
 {
 	struct majority_state state = {0};
 
-	(void)unused;
 	end(&state, 7);
 	for (int i = 0; i < 1000; i++)
 		end(&state, 8);
@@ -59,7 +56,7 @@ static void a_node_that_fails_often_displaces_no_other_epoch(void **unused)
 	assert_in_range(state.ending_count, 16, 32);
 }
 
-static void the_largest_record_fits_and_a_cut_one_is_refused(void **unused)
+static void the_largest_record_fits_and_a_cut_one_is_refused(void **)
 {
 	struct majority_state state = {.number = UINT64_MAX - 1000}, state_read;
 	struct majority_ballot ballot = {UINT64_MAX, 1};
@@ -67,7 +64,6 @@ static void the_largest_record_fits_and_a_cut_one_is_refused(void **unused)
 	char state_bytes[MAJORITY_STATE_BYTES_MAX], record_bytes[MAJORITY_RECORD_BYTES_MAX];
 	struct packer state_writer = PACKER(state_bytes), record_writer = PACKER(record_bytes);
 
-	(void)unused;
 	set_voters(&state, MAJORITY_VOTERS_MAX);
 	for (uint64_t node = 1; node <= MAJORITY_ENDINGS_MAX + 1; node++)
 		end(&state, node);

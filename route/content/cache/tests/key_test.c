@@ -9,14 +9,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <cmocka.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define SPEC(test) static void test(void **state __attribute__((unused)))
-#define ALL(json)                                                                                                      \
-	{                                                                                                              \
-		json, json, json                                                                                       \
-	}
+#define ALL(json) {json, json, json}
 
 enum { SEED = 17, DRAWS = 150, DIALECTS = 3, VARIANTS = 3, TURNS_MAX = 4, BODY_BYTES = 16384, MEMBERS_MAX = 32 };
 
@@ -88,7 +85,7 @@ static const char *const irrelevant[] = {"'user':'u'", "'metadata':{'k':'v'}", "
 	"'stream_options':{'include_usage':true}", "'prompt_cache_key':'k'", "'safety_identifier':'s'"};
 
 struct draw {
-	unsigned variants[COUNT(fields)]; /* VARIANTS and above: absent */
+	unsigned variants[countof(fields)]; /* VARIANTS and above: absent */
 	unsigned system, turn_count, turns[TURNS_MAX];
 };
 
@@ -116,14 +113,14 @@ static struct draw draw_request(unsigned dialect)
 {
 	struct draw draw = {.system = below(2), .turn_count = 1 + below(TURNS_MAX)};
 
-	for (size_t f = 0; f < COUNT(fields); f++) {
+	for (size_t f = 0; f < countof(fields); f++) {
 		unsigned variant = below(VARIANTS + 1);
 
 		draw.variants[f] = variant < VARIANTS && fields[f][variant][dialect] ? variant : VARIANTS;
 	}
 	for (unsigned t = 0; t < draw.turn_count; t++)
 		do
-			draw.turns[t] = below(COUNT(turns));
+			draw.turns[t] = below(countof(turns));
 		while (!turns[draw.turns[t]][dialect]);
 	return draw;
 }
@@ -144,7 +141,7 @@ static bool spell(const struct draw *draw, unsigned dialect)
 		text_string(&body, turns[draw->turns[t]][dialect]);
 		text_char(&body, t + 1 < draw->turn_count ? ',' : ']');
 	}
-	for (size_t f = 0; f < COUNT(fields); f++) {
+	for (size_t f = 0; f < countof(fields); f++) {
 		if (draw->variants[f] == VARIANTS)
 			continue;
 		if (!fields[f][draw->variants[f]][dialect])
@@ -202,7 +199,7 @@ static void rewrite_members(struct rewrite *r, json_ref container, bool literal)
 		text_string(&r->out, object ? ",'new':false" : ",'new'");
 	if (container == 0 && r->respells) {
 		text_char(&r->out, ',');
-		text_string(&r->out, irrelevant[below(COUNT(irrelevant))]);
+		text_string(&r->out, irrelevant[below(countof(irrelevant))]);
 	}
 }
 
@@ -302,13 +299,13 @@ SPEC(any_value_that_is_changed_added_or_removed_changes_the_key)
 SPEC(two_requests_have_one_key_only_if_they_are_one_request)
 {
 	static struct draw seen[10 * DRAWS];
-	static struct cache_key keys[COUNT(seen)];
+	static struct cache_key keys[countof(seen)];
 
-	for (unsigned i = 0; i < COUNT(seen); i++) {
-		unsigned kept = below(COUNT(fields));
+	for (unsigned i = 0; i < countof(seen); i++) {
+		unsigned kept = below(countof(fields));
 
 		seen[i] = draw_request(i % DIALECTS);
-		for (unsigned f = 0; f < COUNT(fields); f++)
+		for (unsigned f = 0; f < countof(fields); f++)
 			if (f != kept)
 				seen[i].variants[f] = VARIANTS;
 		keys[i] = key_of(&seen[i], i % DIALECTS);
@@ -348,7 +345,7 @@ SPEC(near_pairs)
 	};
 	struct cache_request a, b;
 
-	for (size_t i = 0; i < COUNT(pairs); i++) {
+	for (size_t i = 0; i < countof(pairs); i++) {
 		assert_true(read_as(&caller, pairs[i].a, &a) && read_as(&caller, pairs[i].b, &b));
 		if (cache_key_equal(&a.key, &b.key) != pairs[i].same)
 			fail_msg("%s and %s", pairs[i].a, pairs[i].b);
@@ -392,11 +389,11 @@ SPEC(strict_that_is_left_out_means_what_its_api_says)
 			{LAX, OTHER_DEFAULT, OWN_DEFAULT}},
 	};
 
-	for (size_t p = 0; p < COUNT(places); p++) {
+	for (size_t p = 0; p < countof(places); p++) {
 		struct cache_key keys[DIALECTS * FORMS];
-		unsigned meanings[COUNT(keys)];
+		unsigned meanings[countof(keys)];
 
-		for (unsigned i = 0; i < COUNT(keys); i++) {
+		for (unsigned i = 0; i < countof(keys); i++) {
 			unsigned dialect = i / FORMS, form = i % FORMS;
 
 			keys[i] = key_with_strict(places[p].spelled[dialect], dialect, forms[form]);
@@ -416,7 +413,7 @@ SPEC(the_context_has_the_caller_and_lacks_the_question)
 
 	assert_true(read_as(&nobody, SAYS("a", ""), &a) && read_as(&nobody, SAYS("b", ""), &b));
 	assert_true(cache_key_equal(&a.context, &b.context) && slice_equal(b.question, SLICE("b")));
-	for (size_t i = 0; i < COUNT(others); i++)
+	for (size_t i = 0; i < countof(others); i++)
 		assert_true(read_as(&others[i], SAYS("a", ""), &b) && !cache_key_equal(&a.context, &b.context));
 	assert_true(read_as(&caller, SAYS("a'},{'role':'assistant','content':'b", ""), &b));
 	assert_null(b.question.data);

@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <cmocka.h>
 
 enum { SEED = 3, KEYS = 256, STEPS = 2000, VALUE_BYTES_MAX = 200000 };
@@ -27,7 +28,7 @@ static unsigned use_ring(unsigned shift)
 
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
-	for (size_t i = 0; i < sizeof(noise) / sizeof(noise[0]); i++)
+	for (size_t i = 0; i < countof(noise); i++)
 		noise[i] = rand_u64(&rand);
 	assert_int_equal(cache_memory_init(&memory), 0);
 	cache_memory_shrink(&memory, shift);
@@ -47,9 +48,8 @@ static unsigned use_ring(unsigned shift)
 	return found;
 }
 
-static void a_copy_is_whole_or_gone(void **state)
+static void a_copy_is_whole_or_gone(void **)
 {
-	(void)state;
 	assert_in_range(use_ring(0), STEPS / 4, STEPS * 3 / 4);
 	assert_in_range(use_ring(CGROUP_SHIFT_MAX), 1, STEPS / 16);
 }

@@ -7,17 +7,17 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <cmocka.h>
 
 /* An earlier release stored plain events, with the marks of their start. */
-static void a_mark_is_found_behind_a_survey_and_across_its_end(void **state)
+static void a_mark_is_found_behind_a_survey_and_across_its_end(void **)
 {
 	enum { SURVEYED_BYTES = 100 };
 	static char events[2 * SURVEYED_BYTES];
 	const struct slice sign = SLICE("\"url_citation\"");
 
-	(void)state;
 	for (size_t at = SURVEYED_BYTES - sign.size + 1; at <= SURVEYED_BYTES; at++) {
 		const struct cache_entry entry = {.api = API_CHAT_COMPLETIONS,
 			.streamed = true,
@@ -48,7 +48,7 @@ static struct cache_entry draw_stream(struct rand *rand, bool cites, struct text
 	struct text events = arena_text(&arena, STREAM_BYTES);
 
 	for (unsigned i = 0; i < DELTAS; i++) {
-		const char *const *word = words[rand_below(rand, sizeof(words) / sizeof(words[0]))];
+		const char *const *word = words[rand_below(rand, countof(words))];
 
 		text_literal(&events, CHUNK "\"delta\":{\"content\":\"");
 		text_string(&events, word[0]);
@@ -116,12 +116,11 @@ static void expect_same_playback(const struct cache_entry *plain, const struct c
 	}
 }
 
-static void a_compact_stream_plays_the_same_bytes_to_every_client(void **state)
+static void a_compact_stream_plays_the_same_bytes_to_every_client(void **)
 {
 	struct arena_pool pool;
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	arena_pool_init(&pool, 0);
@@ -148,7 +147,7 @@ static void a_compact_stream_plays_the_same_bytes_to_every_client(void **state)
 }
 
 /* Each event is played twice: within its stream, where it may have the shape of the one before, and alone. */
-static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
+static void an_event_is_edited_the_same_whatever_came_before_it(void **)
 {
 	static const char *const forms[][2] = {{"{\"id\":\"c\",\"choices\":[{\"delta\":{\"content\":\"", "\"}}]}"},
 		{"{\"choices\":[{\"text\":\"", "\"}],\"usage\":{},\"created\":1,\"id\":\"c\"}"},
@@ -159,7 +158,6 @@ static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
 	struct arena_pool pool;
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	arena_pool_init(&pool, 0);
@@ -180,11 +178,11 @@ static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
 			struct cache_entry entry = {.api = API_CHAT_COMPLETIONS, .streamed = true};
 			struct playback alone = fresh;
 
-			form = rand_below(&rand, 4) ? form : rand_below(&rand, sizeof(forms) / sizeof(forms[0]));
+			form = rand_below(&rand, 4) ? form : rand_below(&rand, countof(forms));
 			alone.read_bytes = events.size;
 			text_literal(&events, "data: ");
 			text_string(&events, forms[form][0]);
-			text_string(&events, texts[rand_below(&rand, sizeof(texts) / sizeof(texts[0]))]);
+			text_string(&events, texts[rand_below(&rand, countof(texts))]);
 			text_string(&events, forms[form][1]);
 			text_literal(&events, "\n\n");
 			entry.answer = text_slice(&events);
@@ -221,7 +219,7 @@ static void an_edit_stays_within_both_events(void **state)
 	(void)state;
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, 16 << 20);
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct compact_reader reader = {0};
 
 		assert_int_equal(compact_read(&reader, rows[i].form, 4, &arena, &event), 1);

@@ -40,11 +40,10 @@ static void expect_stricter(const struct guardrails *strict, const struct guardr
 	assert_false(demands_cover(SLICE_NONE, encode(strict, NULL)));
 }
 
-static void a_stricter_search_covers_a_looser_one(void **state)
+static void a_stricter_search_covers_a_looser_one(void **)
 {
 	struct custom_pattern custom[] = {{.name = "a", .pattern = "a+"}, {.name = "b", .pattern = "b+"}};
 
-	(void)state;
 	expect_stricter(SEARCH(GUARD_BLOCK, EMAIL), SEARCH(GUARD_REDACT, EMAIL));
 	expect_stricter(SEARCH(GUARD_MASK, EMAIL), SEARCH(GUARD_FLAG, EMAIL));
 	expect_stricter(SEARCH(GUARD_MASK, EMAIL | PHONE), SEARCH(GUARD_REDACT, PHONE));
@@ -54,9 +53,8 @@ static void a_stricter_search_covers_a_looser_one(void **state)
 		SEARCH(GUARD_BLOCK, EMAIL, .custom = custom, .custom_count = 1));
 }
 
-static void stricter_lists_limits_and_hooks_cover_looser_ones(void **state)
+static void stricter_lists_limits_and_hooks_cover_looser_ones(void **)
 {
-	(void)state;
 	expect_stricter(LEVEL(.deny_patterns = LIST("a", "b", "c")), LEVEL(.deny_patterns = LIST("c", "a")));
 	expect_stricter(LEVEL(.allowed_tools = LIST("c", "a")), LEVEL(.allowed_tools = LIST("a", "b", "c")));
 	expect_stricter(LEVEL(.languages = LIST("en")), LEVEL(.languages = LIST("de", "en")));
@@ -68,20 +66,18 @@ static void stricter_lists_limits_and_hooks_cover_looser_ones(void **state)
 		encode(LEVEL(.languages = LIST("en")), NULL), encode(LEVEL(.allowed_tools = LIST("en")), NULL)));
 }
 
-static void a_demand_counts_at_whichever_level_it_stands(void **state)
+static void a_demand_counts_at_whichever_level_it_stands(void **)
 {
 	const struct guardrails *a = LEVEL(.deny_patterns = LIST("a")), *b = LEVEL(.deny_patterns = LIST("b"));
 
-	(void)state;
 	assert_true(demands_cover(encode(a, b), encode(b, a)));
 	assert_false(demands_cover(encode(a, NULL), encode(a, b)));
 }
 
-static void the_bytes_show_no_secret_and_cover_nothing_if_they_are_cut(void **state)
+static void the_bytes_show_no_secret_and_cover_nothing_if_they_are_cut(void **)
 {
 	struct slice demands = encode(HOOK(.url = "https://hook.invalid/secret"), NULL);
 
-	(void)state;
 	assert_false(slice_contains(demands, SLICE("secret")));
 	for (size_t size = 0; size < demands.size; size++)
 		assert_false(demands_cover(slice_of(demands.data, size), demands));

@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <cmocka.h>
 
@@ -21,7 +22,7 @@ static struct arena_pool pool;
 static struct arena arena;
 static struct custom_pattern custom = {.name = "pin", .pattern = "pin\"?:\\s?\\d\\d"};
 
-static int open_guard(void **state)
+static int open_guard(void **)
 {
 	static const struct guardrails level = {.pii_detection = 1,
 		.pii_responses = 1,
@@ -30,7 +31,6 @@ static int open_guard(void **state)
 		.custom_count = 1,
 		.custom = &custom};
 
-	(void)state;
 	arena_init(&arena, &pool, 16 << 20);
 	guard = (struct guard){
 		.arena = &arena, .tools = &tools, .master_key = "0123456789abcdef", .workspace = "default"};
@@ -38,9 +38,8 @@ static int open_guard(void **state)
 	return 0;
 }
 
-static int close_guard(void **state)
+static int close_guard(void **)
 {
-	(void)state;
 	arena_fini(&arena);
 	return 0;
 }
@@ -101,7 +100,7 @@ SPEC(an_object_whose_strings_alone_are_masked_needs_no_second_parse)
 
 		text_literal(&request, "{'metadata':{");
 		for (unsigned i = 0; i < MEMBERS; i++) {
-			const uint64_t drawn = rand_below(&rand, sizeof(values) / sizeof(values[0]));
+			const uint64_t drawn = rand_below(&rand, countof(values));
 
 			text_format(&request, "%s'%c':%s", i ? "," : "", 'a' + i, values[drawn]);
 			only_strings &= drawn < OF_STRINGS;
@@ -195,7 +194,7 @@ SPEC(a_password_that_is_a_word_leaves_schemas_and_settings_whole)
 		"'output_config':{'effort':'medium'}"};
 	char request[256], expected[256];
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+	for (size_t i = 0; i < countof(members); i++) {
 		snprintf(request, sizeof(request), "{%s,'messages':['A_PASS=string B_PASS=medium']}", members[i]);
 		snprintf(expected, sizeof(expected), "{%s,'messages':['A_PASS=<API_KEY_1> B_PASS=<API_KEY_2>']}",
 			members[i]);
@@ -250,8 +249,8 @@ SPEC(a_name_of_the_protocol_hides_nothing_in_a_users_object)
 		"'id':'4111111111111111'", "'data':'4111111111111111'", "'seed':4111111111111111"};
 	char object[128], request[256];
 
-	for (size_t p = 0; p < sizeof(places) / sizeof(places[0]); p++) {
-		for (size_t m = 0; m < 2 * sizeof(members) / sizeof(members[0]); m++) {
+	for (size_t p = 0; p < countof(places); p++) {
+		for (size_t m = 0; m < 2 * countof(members); m++) {
 			const char *slot = strstr(places[p], "%s");
 			struct slice hidden;
 
@@ -367,7 +366,7 @@ static struct slice draw_deltas(struct rand *rand, const char *const forms[stati
 	for (unsigned i = 0; i < DELTAS; i++) {
 		for (const char *at = forms[rand_below(rand, 5) > 0]; *at; at++) {
 			if (*at == '$')
-				text_string(&events, texts[rand_below(rand, sizeof(texts) / sizeof(texts[0]))]);
+				text_string(&events, texts[rand_below(rand, countof(texts))]);
 			else if (*at == '#')
 				text_u64(&events, i);
 			else
@@ -403,7 +402,7 @@ SPEC(events_that_are_not_parsed_are_restored_like_those_that_are)
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (unsigned i = 0; i < STREAMS; i++) {
-		struct slice events = draw_deltas(&rand, forms[i % (sizeof(forms) / sizeof(forms[0]))]);
+		struct slice events = draw_deltas(&rand, forms[i % countof(forms)]);
 
 		expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
 		assert_string_equal(restored(events, personal_concerns_restorer).data, restored(events, NULL).data);
@@ -447,7 +446,7 @@ SPEC(events_that_are_not_parsed_are_screened_like_those_that_are)
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (unsigned i = 0; i < 4 * STREAMS; i++) {
-		struct slice events = draw_deltas(&rand, forms[i % (sizeof(forms) / sizeof(forms[0]))]);
+		struct slice events = draw_deltas(&rand, forms[i % countof(forms)]);
 
 		guard.policy.rules.custom_count = i % 2;
 		assert_string_equal(screened(events, true).data, screened(events, false).data);

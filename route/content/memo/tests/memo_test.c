@@ -17,16 +17,14 @@ enum { ENTRIES = 32768 };
 
 static struct memo *memo;
 
-static int open_memo(void **state)
+static int open_memo(void **)
 {
-	(void)state;
 	memo = memo_open(MEMO_FOR_VALUES, 0);
 	return !memo;
 }
 
-static int close_memo(void **state)
+static int close_memo(void **)
 {
-	(void)state;
 	memo_close(memo);
 	return 0;
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <unistd.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -29,7 +30,7 @@ static void merges_by_rank_and_falls_back_to_bytes(void **state)
 	};
 	uint16_t pieces[EMBEDDER_PIECES_MAX];
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		assert_int_equal(embedder_tokenize(*state, slice_of_string(cases[i].word), pieces), cases[i].count);
 		assert_memory_equal(pieces, cases[i].pieces, cases[i].count * sizeof(pieces[0]));
 	}
@@ -51,13 +52,12 @@ static void pools_the_scaled_rows(void **state)
 	assert_false(embedder_embed(table, SLICE(" ?! "), &vector, got));
 }
 
-static void cosines_hold_at_every_length(void **state)
+static void cosines_hold_at_every_length(void **)
 {
 	float a[70], b[70], ab = 0, aa = 0, bb = 0;
 	int8_t memory[2][70];
 	struct vector left, right;
 
-	(void)state;
 	for (unsigned i = 0; i < 70; i++) {
 		a[i] = cosf((float)i);
 		b[i] = a[i] + sinf((float)(i * i));

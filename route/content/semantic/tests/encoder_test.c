@@ -60,7 +60,7 @@ static float check_case(struct encoder *encoder, const struct wordpiece *wordpie
 	return vector_cosine(&got, &reference);
 }
 
-static void tokens_and_vectors_are_those_of_the_reference(void **state)
+static void tokens_and_vectors_are_those_of_the_reference(void **)
 {
 	static struct encoder_file file;
 	static char line[16384];
@@ -69,7 +69,6 @@ static void tokens_and_vectors_are_those_of_the_reference(void **state)
 	unsigned count = 0;
 	float least = 1;
 
-	(void)state;
 	skip_if(bert_obstacle());
 	skip_if(access(model_path, F_OK) < 0 ? "there is no encoder.model; `make setup` fetches it" : NULL);
 	assert_null(encoder_open(&encoder, model_path));
@@ -89,14 +88,13 @@ static void tokens_and_vectors_are_those_of_the_reference(void **state)
 	encoder_close(encoder);
 }
 
-static void tokens_are_in_range_whatever_the_tables_hold(void **state)
+static void tokens_are_in_range_whatever_the_tables_hold(void **)
 {
 	static struct wordpiece wordpiece;
 	int32_t tokens[WORDPIECE_TOKENS_MAX];
 	char text[2048];
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, 1);
 	for (unsigned i = 0; i < WORDPIECE_RULES; i++) {
 		wordpiece.rules[i].first = i;
@@ -120,7 +118,7 @@ static void tokens_are_in_range_whatever_the_tables_hold(void **state)
 
 #ifdef __x86_64__
 /* Inputs that are whole numbers from -27 to 100 lose nothing in 7 bits, so the product must be exact. */
-static void the_product_is_that_of_plain_loops(void **state)
+static void the_product_is_that_of_plain_loops(void **)
 {
 	enum { ROWS = 8, BLOCKS = 3, COLUMNS = BLOCKS * PRODUCT_BLOCK, COUNT = 3, ONE_HALF = 0x3800 };
 	float inputs[COUNT][COLUMNS], outputs[COUNT][ROWS], expected[COUNT][ROWS] = {0}, row_sums[ROWS] = {0};
@@ -128,7 +126,6 @@ static void the_product_is_that_of_plain_loops(void **state)
 	struct product_block matrix[ROWS][BLOCKS];
 	struct rand rand;
 
-	(void)state;
 	skip_if(bert_obstacle());
 	rand_seed(&rand, 1);
 	for (unsigned column = 0; column < COLUMNS; column++) {
@@ -175,12 +172,11 @@ static void close_scratch(const struct scratch *scratch)
 	close(scratch->fd);
 }
 
-static void damaged_and_foreign_files_are_refused(void **state)
+static void damaged_and_foreign_files_are_refused(void **)
 {
 	struct scratch scratch;
 	struct encoder *encoder;
 
-	(void)state;
 	skip_if(bert_obstacle());
 	scratch = open_scratch();
 	assert_null(encoder_open(&encoder, scratch.path));
@@ -198,11 +194,10 @@ static void damaged_and_foreign_files_are_refused(void **state)
 }
 
 /* Zeros, then noise, then NaN everywhere. */
-static void nonsense_under_a_right_checksum_gives_no_vector(void **state)
+static void nonsense_under_a_right_checksum_gives_no_vector(void **)
 {
 	struct rand rand;
 
-	(void)state;
 	skip_if(bert_obstacle());
 	rand_seed(&rand, 1);
 	for (unsigned round = 0; round < 3; round++) {

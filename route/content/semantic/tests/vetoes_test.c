@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,7 +59,7 @@ static void each_veto_objects_by_its_name(void **state)
 		{"Explain chronic pain", "Explain pain", "word"},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		expect(&(struct vetoes){.lexicon = *state}, cases[i][0], cases[i][1], cases[i][2]);
 		expect(&(struct vetoes){.lexicon = *state, .contextual = true}, cases[i][0], cases[i][1],
 			*cases[i][2] ? ANY : "");

@@ -11,9 +11,8 @@
 
 enum { NETWORKS = 20000, HALVINGS = 15, FUNCTIONS_A_HALVING = 4 };
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("settings %u:%u: %s", line, column, message);
 }
 
@@ -50,20 +49,18 @@ static void expect_halving(const struct strings *networks)
 	}
 }
 
-static void of_a_key(void **state)
+static void of_a_key(void **)
 {
 	struct settings *settings = with_networks("keys: [{ name: a, secret: b, allow_ips:", "}]");
 
-	(void)state;
 	expect_halving(&settings->keys[0].allow_ips);
 	settings_free(settings);
 }
 
-static void of_proxies(void **state)
+static void of_proxies(void **)
 {
 	struct settings *settings = with_networks("http: { trusted_proxies:", "}");
 
-	(void)state;
 	expect_halving(&settings->http.trusted_proxies);
 	settings_free(settings);
 }

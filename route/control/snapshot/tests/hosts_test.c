@@ -50,13 +50,12 @@ static size_t heap_bytes_after(uint16_t first_port, unsigned count)
 	return mallinfo2().uordblks;
 }
 
-static void test_changing_addresses_take_bounded_memory(void **state)
+static void test_changing_addresses_take_bounded_memory(void **)
 {
 	struct hook held = {0}, again = {0};
 	struct http_origin *origin;
 	size_t before_bytes;
 
-	(void)state;
 	assert_int_equal(http_client_open(&owner.client, &shard, 1, 0), 0);
 	origin = aim(&held, 1);
 	before_bytes = heap_bytes_after(1000, FEW);
@@ -68,9 +67,8 @@ static void test_changing_addresses_take_bounded_memory(void **state)
 	http_client_free(owner.client);
 }
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
@@ -112,7 +110,7 @@ static size_t heap_bytes_after_changes(
 	return mallinfo2().uordblks;
 }
 
-static void test_changing_routes_take_bounded_memory(void **state)
+static void test_changing_routes_take_bounded_memory(void **)
 {
 	struct shard_snapshot *current, *held;
 	struct deployments *deployments;
@@ -120,7 +118,6 @@ static void test_changing_routes_take_bounded_memory(void **state)
 	struct snapshot *first;
 	size_t before_bytes;
 
-	(void)state;
 	assert_int_equal(http_client_open(&owner.client, &shard, 1, 0), 0);
 	assert_int_equal(deployments_open(&deployments, 1), 0);
 	list_init(&owner.all);

@@ -26,15 +26,13 @@ static struct world {
 	struct rand rand;
 } world;
 
-static struct settings_ref *make_snapshot(void *context, const struct tenancy_version *version)
+static struct settings_ref *make_snapshot(void *, const struct tenancy_version *version)
 {
-	(void)context;
 	return snapshot_make_version(version, world.deployments, world.book, NULL);
 }
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
@@ -53,12 +51,11 @@ static struct snapshot *current(void)
 	return snapshot_of(world.tenancy.config);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
 	static const struct tenancy_hooks hooks = {.make_snapshot = make_snapshot};
 	char why[256];
 
-	(void)state;
 	world = (struct world){
 		.tenancy = {.hooks = &hooks, .json = json_parser_open(ROW_BYTES)}, .book = limit_book_open(2)};
 	print_message("seed %d\n", SEED);
@@ -71,9 +68,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	settings_ref_give(&world.tenancy.config);
 	settings_ref_give(&world.tenancy.base);
 	tenant_tables_fini(&world.tenancy.tables);
@@ -151,13 +147,12 @@ static void compare_callers(struct caller a, struct caller b)
 	}
 }
 
-static void steps_equal_a_reload(void **state)
+static void steps_equal_a_reload(void **)
 {
 	static const unsigned numbers[] = {[TENANT_KEY] = 20, [TENANT_TEAM] = 6, [TENANT_WORKSPACE] = 3};
 	static struct key_cache cache;
 	const struct trie *keys = &world.tenancy.tables.of[TENANT_KEY];
 
-	(void)state;
 	for (unsigned step = 0; step < 500; step++) {
 		enum tenant_kind kind = below(3);
 		struct snapshot *whole;
@@ -190,9 +185,8 @@ static size_t heap_bytes(void)
 }
 
 /* The previous snapshot is held, so whatever a change copies shows in the heap. */
-static void a_change_shares_the_rest(void **state)
+static void a_change_shares_the_rest(void **)
 {
-	(void)state;
 	for (enum tenant_kind kind = TENANT_WORKSPACE + 1; kind-- > 0;)
 		for (unsigned i = 0; i < MANY; i++)
 			change(kind, i, false);
@@ -213,9 +207,8 @@ static void a_change_shares_the_rest(void **state)
 	}
 }
 
-static void a_connection_changes_one_part_of_the_deployments(void **state)
+static void a_connection_changes_one_part_of_the_deployments(void **)
 {
-	(void)state;
 	for (unsigned step = 0; step < 300; step++) {
 		struct snapshot *before = snapshot_borrow(current()), *whole;
 		struct deployment_walk stepped, reloaded;
@@ -239,13 +232,12 @@ static void a_connection_changes_one_part_of_the_deployments(void **state)
 	assert_true(current()->deployments->parts.count > 10);
 }
 
-static void an_override_of_0_1_0_takes_its_secret(void **state)
+static void an_override_of_0_1_0_takes_its_secret(void **)
 {
 	const struct settings *base = world.tenancy.base->settings;
 	struct tenant_override override = {.revoked_ns = 5};
 	struct key_settings renamed = base->keys[0];
 
-	(void)state;
 	memcpy(override.id, renamed.id, sizeof(override.id));
 	renamed.id[0] = 'x';
 	assert_true(tenant_tables_set_override(&world.tenancy.tables, &override));
@@ -259,18 +251,16 @@ static void an_override_of_0_1_0_takes_its_secret(void **state)
 static struct records_write *started_write;
 
 /* Takes the place of the store's. */
-void records_write_start(struct store *store, struct records_write *write)
+void records_write_start(struct store *, struct records_write *write)
 {
-	(void)store;
 	started_write = write;
 }
 
-static void a_secret_that_changes_its_key_during_its_write_is_written_again(void **state)
+static void a_secret_that_changes_its_key_during_its_write_is_written_again(void **)
 {
 	const struct slice row = SLICE("s-secret"), renamed = SLICE("default\nrenamed");
 	struct records_write *first;
 
-	(void)state;
 	assert_true(history_set(&world.tenancy, row, SLICE("default\ndeclared")));
 	tenancy_store_secrets(&world.tenancy);
 	first = started_write;
@@ -283,9 +273,8 @@ static void a_secret_that_changes_its_key_during_its_write_is_written_again(void
 	assert_int_equal(world.tenancy.secrets.unwritten.count, 0);
 }
 
-static void networks_are_compiled(void **state)
+static void networks_are_compiled(void **)
 {
-	(void)state;
 	assert_non_null(world.tenancy.base->settings->keys[0].allow_ips.compiled);
 }
 

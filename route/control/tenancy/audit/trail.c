@@ -109,9 +109,8 @@ bool trail_read(struct tenancy *tenancy, struct tenancy_ask *ask, struct trie *t
 		       "The audit log could not be read, and nothing was changed. Try again in a moment.");
 }
 
-static void print_lines(const struct tenancy *tenancy, const void *trail, struct text *text)
+static void print_lines(const struct tenancy *, const void *trail, struct text *text)
 {
-	(void)tenancy;
 	for (const struct trie_entry *line = trie_first(trail); line; line = trie_after(trail, line->name))
 		text_append(text, line->name, "\n");
 }

@@ -5,6 +5,7 @@
 #include "route/settings/tables.h"
 #include "route/settings/written.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 static const struct {
@@ -12,7 +13,7 @@ static const struct {
 	char letter; /* in the names of rows */
 } carriers[] = {{TENANT_WORKSPACE, 'w'}, {TENANT_TEAM, 't'}, {TENANT_PROJECT, 'p'}};
 
-enum { CARRIERS = sizeof(carriers) / sizeof(carriers[0]) };
+enum { CARRIERS = countof(carriers) };
 
 struct slice carry_written(const struct tenant *tenant)
 {

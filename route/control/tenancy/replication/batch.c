@@ -113,7 +113,7 @@ static void add_stored(struct batch *batch, const char *name, bool with_secret)
 		item->secret = strdup(tenant_sealed(tenant)); /* if this fails, the peer retries */
 }
 
-static bool scan_record(void *context, struct slice id, struct slice value)
+static bool scan_record(void *context, struct slice id, struct slice)
 {
 	struct batch *batch = context;
 	struct batch_cursor *cursor = &batch->cursor;
@@ -121,7 +121,6 @@ static bool scan_record(void *context, struct slice id, struct slice value)
 	bool known = cursor->kind == OBJECT_KINDS ? object_name_read(name, id)
 						  : object_name_of_row(name, object_shapes[cursor->kind].table, id);
 
-	(void)value;
 	if (!known || slice_equal(id, slice_of_string(cursor->last)))
 		return true;
 	add_stored(batch, name, false);

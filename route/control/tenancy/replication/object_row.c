@@ -24,6 +24,7 @@
 #include "route/control/tenancy/tables.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { UNKNOWN_FIELDS_MAX = 400, CHANGED_FIELDS_MAX = 96 + UNKNOWN_FIELDS_MAX, ROTATIONS_SHIFT = 42 };
@@ -331,7 +332,7 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 	hashes = add_field(edit, 'k', SLICE(""));
 	hashes->stamp = until->stamp << ROTATIONS_SHIFT | MIN(edit->change->now_ns / NS_PER_MS, ROTATED_MS_MAX);
 	start = out->size + 1; /* after the first comma */
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		if (member(json, after, names[i]) == JSON_NONE)
 			continue;
 		text_char(out, ',');
@@ -363,7 +364,7 @@ static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 	const struct json_parser *json = edit->copy.json;
 	struct object_field *field;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		struct slice value = chat_member_json(json, after, names[i]);
 
 		if (!value.data || slice_equal(value, SLICE("0")))

@@ -159,11 +159,10 @@ static void note_record(void *context, const struct gossip_record *record)
 		replicator_note_mark(replicator, record);
 }
 
-static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct replicator *replicator = context;
 
-	(void)before;
 	assert_on_shard(cluster_thread(replicator->cluster));
 	note_record(replicator, record);
 	if (replicator->running)
@@ -416,7 +415,7 @@ struct replicator *replicator_open(struct tenancy *tenancy, struct cluster *clus
 	replicator_open_join(replicator);
 	list_init(&replicator->confirming);
 	turn_hook_init(&replicator->work, on_turn_end);
-	for (class.class = RECORD_CLASS_KEY; class.class <= RECORD_CLASS_OBJECT; class.class ++)
+	for (class.class = RECORD_CLASS_KEY; class.class <= RECORD_CLASS_OBJECT; class.class++)
 		gossip_register(cluster_gossip(cluster), &class);
 	cluster_add_user(cluster, &user);
 	cluster_serve(cluster, CLUSTER_SERVICE_OBJECTS, replicator_serve, replicator);

@@ -11,10 +11,8 @@
 
 enum { HEAD_BYTES = 9 };
 
-static bool note_any(void *found, struct slice id, struct slice value)
+static bool note_any(void *found, struct slice, struct slice)
 {
-	(void)id;
-	(void)value;
 	*(bool *)found = true;
 	return false;
 }

@@ -7,6 +7,7 @@
 #include "core/json_write.h"
 #include "core/log.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { RECEIPTS_DAYS_MOST = 3650 }; /* for a workspace whose retention the store has never seen */
@@ -56,8 +57,7 @@ static void finish(struct tenancy *tenancy, bool whole)
 		LOG_INT("receipts", sweep->receipts), LOG_INT("audit_records", sweep->audit_records)};
 
 	if (tenancy->log && (sweep->receipts || sweep->audit_records))
-		log_say(tenancy->log, LOG_INFO, "retention erased what had expired", fields,
-			sizeof(fields) / sizeof(fields[0]));
+		log_say(tenancy->log, LOG_INFO, "retention erased what had expired", fields, countof(fields));
 	sweep->running = false;
 	tenancy->retention.since_sweep_ns = 0;
 	tenancy_retention_learn(tenancy, true);

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
@@ -72,11 +73,10 @@ static struct object draw_object(struct rand *rand)
 	return object;
 }
 
-static void any_order_gives_the_same(void **state)
+static void any_order_gives_the_same(void **)
 {
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (unsigned round = 0; round < ROUNDS; round++) {
@@ -99,23 +99,21 @@ static void any_order_gives_the_same(void **state)
 	}
 }
 
-static void malformed_ones_are_refused(void **state)
+static void malformed_ones_are_refused(void **)
 {
 	const struct slice cases[] = {SLICE_NONE, SLICE("\0"), SLICE("\0\0\1a\0\5x"), SLICE("\0\0\0\0\0"),
 		SLICE("\0\0\1b\0\0\1a\0\0"), SLICE("\0\0\1a\0\0\1a\0\0")};
 	struct object object = {0};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < countof(cases); i++)
 		assert_int_equal(object_merge(&object, cases[i]), -EBADMSG);
 	assert_null(object.data);
 }
 
-static void a_slow_clock_still_overwrites_what_it_saw(void **state)
+static void a_slow_clock_still_overwrites_what_it_saw(void **)
 {
 	struct object sides[2];
 
-	(void)state;
 	create_on_both(sides, KEY, ROW("", "\"name\":\"a\""));
 	change(&sides[0], KEY, ROW("", "\"name\":\"a\""), ROW("", "\"name\":\"b\""), 500);
 	object_merge(&sides[1], object_bytes(&sides[0]));
@@ -123,11 +121,10 @@ static void a_slow_clock_still_overwrites_what_it_saw(void **state)
 	assert_merged(sides, KEY, ROW("", "\"name\":\"c\""));
 }
 
-static void the_earliest_revocation_stays(void **state)
+static void the_earliest_revocation_stays(void **)
 {
 	struct object sides[2];
 
-	(void)state;
 	create_on_both(sides, KEY, ROW("\"revoked_ns\":0", ""));
 	change(&sides[0], KEY, ROW("", ""), ROW("\"revoked_ns\":99", ""), 20);
 	change(&sides[1], KEY, ROW("", ""), ROW("\"revoked_ns\":100", ""), 30);
@@ -139,12 +136,11 @@ static void the_earliest_revocation_stays(void **state)
 	assert_merged(sides, OVERRIDE, "{\"revoked_ns\":99}");
 }
 
-static void a_later_rotation_brings_no_secret_back(void **state)
+static void a_later_rotation_brings_no_secret_back(void **)
 {
 	const char *first = ROW(SECRETS("0", "", "0"), ""), *second = ROW(SECRETS("1", "0", "0"), "");
 	struct object sides[2];
 
-	(void)state;
 	for (unsigned twice = 0; twice < 2; twice++) {
 		create_on_both(sides, KEY, first);
 		change(&sides[0], KEY, first, second, 20);
@@ -155,13 +151,12 @@ static void a_later_rotation_brings_no_secret_back(void **state)
 	}
 }
 
-static void a_clock_far_ahead_holds_up_no_later_change(void **state)
+static void a_clock_far_ahead_holds_up_no_later_change(void **)
 {
 	const char *rows[] = {ROW(SECRETS("0", "", "0"), "\"name\":\"a\""),
 		ROW(SECRETS("1", "0", "0"), "\"name\":\"b\""), ROW(SECRETS("2", "1", "0"), "\"name\":\"c\"")};
 	struct object sides[2];
 
-	(void)state;
 	for (uint64_t ahead_s = 100; ahead_s < INT64_MAX / NS_PER_S; ahead_s *= 2) {
 		create_on_both(sides, KEY, rows[0]);
 		change(&sides[0], KEY, rows[0], rows[1], ahead_s);
@@ -171,11 +166,10 @@ static void a_clock_far_ahead_holds_up_no_later_change(void **state)
 	}
 }
 
-static void a_deletion_beats_an_update_but_not_a_new_one(void **state)
+static void a_deletion_beats_an_update_but_not_a_new_one(void **)
 {
 	struct object sides[2];
 
-	(void)state;
 	for (unsigned again = 0; again < 2; again++) {
 		create_on_both(sides, TEAM, ROW("", ""));
 		change(&sides[0], TEAM, ROW("", ""), NULL, 20);
@@ -186,14 +180,13 @@ static void a_deletion_beats_an_update_but_not_a_new_one(void **state)
 	}
 }
 
-static void unknown_fields_survive(void **state)
+static void unknown_fields_survive(void **)
 {
 	struct object_field newer[] = {{SLICE("slimits"), 1, SLICE("{\"rpm\":1,\"rpy\":2}")},
 		{SLICE("scolour"), 1, SLICE("\"red\"")}, {SLICE("mborn"), 1, SLICE("3")},
 		{SLICE("z"), 1, SLICE("\xff")}};
 	struct object sides[2];
 
-	(void)state;
 	create_on_both(sides, KEY, ROW("", ""));
 	assert_int_equal(object_merge_fields(&sides[0], 0, false, newer, 4), 1);
 	change(&sides[0], KEY, ROW("", "\"limits\":{\"rpm\":1}"), ROW("", "\"limits\":{\"rpm\":7,\"tpm\":null}"), 20);
@@ -205,9 +198,8 @@ static void unknown_fields_survive(void **state)
 }
 
 /* edit_meta() names each member, so a new one needs a stamp there. */
-static void all_of_meta_is_replicated(void **state)
+static void all_of_meta_is_replicated(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < tenant_meta_schema.count; i++) {
 		const char *name = tenant_meta_schema.fields[i].name;
 		struct object sides[2];
@@ -220,7 +212,7 @@ static void all_of_meta_is_replicated(void **state)
 	}
 }
 
-static void a_retention_that_does_not_fit_is_logged_once(void **state)
+static void a_retention_that_does_not_fit_is_logged_once(void **)
 {
 	static char filler[OBJECT_BYTES_MAX - 16];
 	static struct tenant_index tenants;
@@ -231,7 +223,6 @@ static void a_retention_that_does_not_fit_is_logged_once(void **state)
 	FILE *file = tmpfile();
 	struct log *log;
 
-	(void)state;
 	assert_non_null(file);
 	assert_int_equal(log_open(&log, LOG_WARN, LOG_JSON, fileno(file)), 0);
 	tenancy.log = log_writer_open(log);

@@ -31,22 +31,20 @@ static uint64_t run(struct world *world, unsigned hours)
 	return world->wall_ns - trusted_clock_ns(&world->clock, world->wall_ns);
 }
 
-static void a_short_stop_is_made_up_for(void **state)
+static void a_short_stop_is_made_up_for(void **)
 {
 	struct world world = make_world();
 
-	(void)state;
 	assert_int_equal(run(&world, 100), 0);
 	world.wall_ns += HOUR_NS;
 	assert_int_equal(run(&world, 4), HOUR_NS / 2);
 	assert_int_equal(run(&world, 4), 0);
 }
 
-static void a_jump_is_believed_after_a_week_and_a_second_one_after_its_own(void **state)
+static void a_jump_is_believed_after_a_week_and_a_second_one_after_its_own(void **)
 {
 	struct world world = make_world();
 
-	(void)state;
 	world.wall_ns += 30 * NS_PER_DAY;
 	assert_true(run(&world, 7 * 24 - 1) > 29 * NS_PER_DAY);
 	world.wall_ns += 400 * NS_PER_DAY;
@@ -55,11 +53,10 @@ static void a_jump_is_believed_after_a_week_and_a_second_one_after_its_own(void 
 	assert_int_equal(run(&world, 1), 0);
 }
 
-static void wrong_clocks_that_are_set_right_do_not_add_up(void **state)
+static void wrong_clocks_that_are_set_right_do_not_add_up(void **)
 {
 	struct world world = make_world();
 
-	(void)state;
 	for (unsigned i = 0; i < 10; i++) {
 		world.wall_ns += 400 * NS_PER_DAY;
 		assert_true(run(&world, 6 * 24) > 398 * NS_PER_DAY);
@@ -72,22 +69,20 @@ static void wrong_clocks_that_are_set_right_do_not_add_up(void **state)
 	}
 }
 
-static void a_gateway_that_runs_eight_hours_a_day_stays_within_a_month(void **state)
+static void a_gateway_that_runs_eight_hours_a_day_stays_within_a_month(void **)
 {
 	struct world world = make_world();
 
-	(void)state;
 	for (unsigned day = 0; day < 1000; day++) {
 		world.wall_ns += 16 * HOUR_NS;
 		assert_true(run(&world, 8) < 30 * NS_PER_DAY);
 	}
 }
 
-static void a_store_that_began_in_the_future_is_protected_again(void **state)
+static void a_store_that_began_in_the_future_is_protected_again(void **)
 {
 	struct world world = make_world();
 
-	(void)state;
 	world.wall_ns -= 400 * NS_PER_DAY;
 	assert_int_equal(run(&world, 7 * 24), 0);
 	world.wall_ns += 100 * NS_PER_DAY;

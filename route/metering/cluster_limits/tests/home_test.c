@@ -23,55 +23,43 @@ static struct {
 	} queue[QUEUE_MAX];
 } world;
 
-static struct limit_time host_time(void *context)
+static struct limit_time host_time(void *)
 {
-	(void)context;
 	return (struct limit_time){world.now_ns, world.now_ns};
 }
 
-static const struct cluster_settings *host_settings(void *context)
+static const struct cluster_settings *host_settings(void *)
 {
 	static const struct cluster_settings settings = {.lease_wait_ms = 300, .limits_cut_off = CLUSTER_DENY};
 
-	(void)context;
 	return &settings;
 }
 
-static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
+static uint64_t host_home_of(void *, uint64_t, uint32_t *generation)
 {
-	(void)context;
-	(void)workspace;
 	*generation = world.generation;
 	return world.home;
 }
 
-static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
+static void host_send(void *, uint64_t to, enum quota_message type, struct slice body)
 {
-	(void)context;
 	assert_true(world.queued < QUEUE_MAX);
 	world.queue[world.queued] = (struct message){.to = to, .type = (uint8_t)type, .size = body.size};
 	memcpy(world.queue[world.queued].body, body.data, body.size);
 	world.queued += !world.cut;
 }
 
-static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
+static void host_restore(void *, uint64_t, struct slice name, struct limit_meter *)
 {
-	(void)context;
-	(void)id;
-	(void)meter;
 	world.named_restores += name.size > 0;
 }
 
-static void host_decided(void *context, struct quota_order *order)
+static void host_decided(void *, struct quota_order *)
 {
-	(void)context;
-	(void)order;
 }
 
-static uint64_t host_takeover_age_ns(void *context, uint64_t workspace)
+static uint64_t host_takeover_age_ns(void *, uint64_t)
 {
-	(void)context;
-	(void)workspace;
 	return UINT64_MAX;
 }
 
@@ -98,12 +86,11 @@ static struct quota_order *ask(uint64_t node, uint64_t meter, struct limit_setti
 	return &order;
 }
 
-static int open_world(void **state)
+static int open_world(void **)
 {
 	const struct quota_host host = {NULL, host_time, host_settings, host_home_of, host_send, host_restore,
 		host_decided, host_takeover_age_ns};
 
-	(void)state;
 	memset(&world, 0, sizeof(world));
 	world.now_ns = 20000 * LIMIT_DAY_NS;
 	world.home = 1;
@@ -114,20 +101,18 @@ static int open_world(void **state)
 	return 0;
 }
 
-static int close_world(void **state)
+static int close_world(void **)
 {
-	(void)state;
 	quota_node_close(world.nodes[1]);
 	quota_node_close(world.nodes[2]);
 	return 0;
 }
 
-static void test_counted_slots_come_free_after_a_failed_handover(void **state)
+static void test_counted_slots_come_free_after_a_failed_handover(void **)
 {
 	const struct limit_settings one = {.concurrency = 1};
 	struct quota_loan *stream = ask(2, 7, one)->loan;
 
-	(void)state;
 	world.generation++;
 	assert_null(ask(1, 7, one)->loan);
 	world.home = 0; /* as a silent node sees it */
@@ -138,11 +123,10 @@ static void test_counted_slots_come_free_after_a_failed_handover(void **state)
 	assert_non_null(ask(1, 7, one)->loan);
 }
 
-static void test_an_ask_outlasts_the_term_in_which_it_waited(void **state)
+static void test_an_ask_outlasts_the_term_in_which_it_waited(void **)
 {
 	const struct quota_order *order;
 
-	(void)state;
 	world.cut = true;
 	order = ask(1, 7, (struct limit_settings){.rpm = 1});
 	world.generation++;
@@ -151,21 +135,19 @@ static void test_an_ask_outlasts_the_term_in_which_it_waited(void **state)
 	assert_non_null(order->loan);
 }
 
-static void test_a_daily_limit_that_is_added_later_is_counted_by_name(void **state)
+static void test_a_daily_limit_that_is_added_later_is_counted_by_name(void **)
 {
-	(void)state;
 	ask(1, 7, (struct limit_settings){.rpm = 9});
 	world.generation++;
 	ask(1, 7, (struct limit_settings){.rpm = 9, .rpd = 9});
 	assert_int_equal(world.named_restores, 2);
 }
 
-static void test_all_totals_and_paces_reach_the_deputy(void **state)
+static void test_all_totals_and_paces_reach_the_deputy(void **)
 {
 	const struct limit_settings paced = {.rph = 2, .smooth = true};
 	const uint64_t meters = 2 * QUOTA_TRANSFERS + 1;
 
-	(void)state;
 	for (uint64_t id = 0; id < meters; id++)
 		assert_non_null(ask(1, id, paced)->loan);
 	for (unsigned turn = 0; !quota_node_transfer(world.nodes[1]); turn++) {
@@ -179,12 +161,11 @@ static void test_all_totals_and_paces_reach_the_deputy(void **state)
 		assert_int_equal(ask(2, id, paced)->answer.limit, 2);
 }
 
-static void test_a_voter_hears_of_a_meter_that_its_home_has_made_anew(void **state)
+static void test_a_voter_hears_of_a_meter_that_its_home_has_made_anew(void **)
 {
 	const struct limit_settings three = {.rpd = 3};
 	struct quota_loan *last = NULL;
 
-	(void)state;
 	for (uint64_t id = 1; id <= 2; id++)
 		quota_node_set_voters(world.nodes[id], (const uint64_t[]){1, 2}, 2);
 	for (unsigned i = 0; i < 3; i++)
@@ -204,14 +185,13 @@ static void test_a_voter_hears_of_a_meter_that_its_home_has_made_anew(void **sta
 	assert_int_equal(ask(2, 7, three)->answer.limit, 3);
 }
 
-static void test_a_count_of_any_size_fits_its_message(void **state)
+static void test_a_count_of_any_size_fits_its_message(void **)
 {
 	enum { COUNTED_HEAD_BYTES = 20 };
 	struct limit_meter meter, taken;
 	const struct limit_scope scope = {&meter, {.rpm = 1, .rph = 1, .rpd = 1, .tpm = 1, .smooth = true}, LIMIT_KEY};
 	struct limit_time time;
 
-	(void)state;
 	for (unsigned bits = 0; bits < 50; bits++) {
 		uint8_t memory[QUOTA_MESSAGE_BYTES - COUNTED_HEAD_BYTES];
 		struct packer out = PACKER(memory);

@@ -2,11 +2,10 @@
 #include "route/cluster/record_classes.h"
 #include "route/metering/escrow/tests/nodes.h"
 
-static void a_deposit_counts_while_older_calls_wait(void **state)
+static void a_deposit_counts_while_older_calls_wait(void **)
 {
 	struct call before, after;
 
-	(void)state;
 	assert_true(spends(&nodes[0], LIMIT, LIMIT));
 	start(&before, &nodes[1], 100, LIMIT);
 	start(&after, &nodes[1], 100, LIMIT + 100);
@@ -14,9 +13,8 @@ static void a_deposit_counts_while_older_calls_wait(void **state)
 	assert_true(is_granted(&after));
 }
 
-static void unaccounted_money_is_not_given_back(void **state)
+static void unaccounted_money_is_not_given_back(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 5000, LIMIT));
 	nodes[1].lost = 4000; /* the call was cut */
 	nodes[1].used = 1000;
@@ -47,9 +45,8 @@ static int64_t lost_after_a_start(struct node *node, uint32_t first_day_of_hold)
 }
 
 /* The window ends after a start has set the holds again, and before the escrow reads the meter. */
-static void a_hold_that_has_moved_to_the_next_window_is_not_written_off(void **state)
+static void a_hold_that_has_moved_to_the_next_window_is_not_written_off(void **)
 {
-	(void)state;
 	account = this_week();
 	assert_in_range(lost_after_a_start(&nodes[1], account.first_day), 0, LIMIT / 100);
 	assert_in_range(lost_after_a_start(&nodes[2], account.first_day + 7), 5000, 5000 + LIMIT / 100);
@@ -66,12 +63,11 @@ static bool knows_hold(const struct node *node)
 	return gossip_first(node->core->gossip, RECORD_CLASS_HOLD, slice_of(&account.name, sizeof(account.name)));
 }
 
-static void a_new_home_that_has_heard_of_no_hold_keeps_its_money_free(void **state)
+static void a_new_home_that_has_heard_of_no_hold_keeps_its_money_free(void **)
 {
 	struct escrow_hold hold = {.workspace = WORKSPACE, .nusd = 5000};
 	struct call call;
 
-	(void)state;
 	account = this_week();
 	hold.windows[BUDGET_WEEKLY].first_day = account.first_day - 7;
 	nodes[1].core->cut_until_ns[2] = UINT64_MAX;
@@ -89,18 +85,16 @@ static void a_new_home_that_has_heard_of_no_hold_keeps_its_money_free(void **sta
 	assert_true(spends(&nodes[2], LIMIT - hold.nusd, LIMIT));
 }
 
-static void calls_wait_while_a_new_home_catches_up(void **state)
+static void calls_wait_while_a_new_home_catches_up(void **)
 {
-	(void)state;
 	account = this_week();
 	nodes[2].core->cut_until_ns[0] = monotonic_ns(NULL) + 5 * wait_ns;
 	move_home(&nodes[0], &nodes[2]);
 	assert_true(spends(&nodes[1], 100, LIMIT));
 }
 
-static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
+static void a_lower_limit_counts_spend_that_is_learnt_later(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT));
 	core_isolate(nodes[1].core, 2 * NS_PER_S);
 	assert_true(spends(&nodes[0], 4900, LIMIT));
@@ -110,9 +104,8 @@ static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
 	assert_false(spends(&nodes[1], 1, 5000));
 }
 
-static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **state)
+static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **)
 {
-	(void)state;
 	account = this_week();
 	assert_true(spends(&nodes[1], 1, 5000) && spends(&nodes[2], 1, 5000));
 	assert_true(spends(&nodes[0], 4800, LIMIT));
@@ -121,12 +114,11 @@ static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **state)
 	assert_false(spends(&nodes[2], 150, 5000));
 }
 
-static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
+static void an_ask_that_outlives_its_node_gets_no_loan(void **)
 {
 	const struct escrow_message borrow = {.number = 1, .limit = LIMIT, .need = 100, .least = 100};
 	struct escrow_account *at_home;
 
-	(void)state;
 	lose(&nodes[1]);
 	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
 	escrow_on_borrow(at_home, escrow_holder_of(at_home, nodes[1].core->identity.id), &borrow);
@@ -135,13 +127,12 @@ static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
-static void a_draining_node_gets_no_loan_that_no_call_waits_for(void **state)
+static void a_draining_node_gets_no_loan_that_no_call_waits_for(void **)
 {
 	const struct escrow_message borrow = {
 		.number = 1, .flags = ESCROW_AHEAD, .limit = LIMIT, .need = 1, .least = 1};
 	struct escrow_account *at_home;
 
-	(void)state;
 	gossip_set_draining(nodes[1].core->gossip, true);
 	run_ms(1000);
 	core_isolate(nodes[1].core, 3600 * NS_PER_S);
@@ -153,14 +144,13 @@ static void a_draining_node_gets_no_loan_that_no_call_waits_for(void **state)
 }
 
 /* Else the call stays short, and each further loan keeps the recall from ending. */
-static void a_loan_during_a_recall_counts_on_no_cushion(void **state)
+static void a_loan_during_a_recall_counts_on_no_cushion(void **)
 {
 	const struct escrow_message borrow = {.number = 1, .limit = LIMIT, .need = 500, .least = 500, .spare = 400};
 	uint64_t borrower = nodes[1].core->identity.id;
 	struct escrow_account *at_home;
 	struct call too_large;
 
-	(void)state;
 	assert_true(spends(&nodes[2], 100, LIMIT));
 	run_ms(100);
 	core_isolate(nodes[2].core, 3600 * NS_PER_S);
@@ -174,9 +164,8 @@ static void a_loan_during_a_recall_counts_on_no_cushion(void **state)
 }
 
 /* A retired process names its amounts in shared memory. */
-static void an_amount_that_is_not_positive_is_refused(void **state)
+static void an_amount_that_is_not_positive_is_refused(void **)
 {
-	(void)state;
 	assert_false(spends(&nodes[0], 0, LIMIT));
 	assert_false(spends(&nodes[0], -1, LIMIT));
 }
@@ -192,21 +181,19 @@ static void lose_a_borrower_after_its_return(void)
 	lose(&nodes[1]);
 }
 
-static void a_forfeit_outlasts_the_open_account(void **state)
+static void a_forfeit_outlasts_the_open_account(void **)
 {
-	(void)state;
 	lose_a_borrower_after_its_return();
 	forfeit(&nodes[0], &nodes[1]);
 	run_ms(70000);
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
-static void an_outdated_node_cannot_be_forfeited_while_it_runs(void **state)
+static void an_outdated_node_cannot_be_forfeited_while_it_runs(void **)
 {
 	struct core *old = nodes[1].core;
 	const struct escrow_rehome rehome = {.to = nodes->core->identity.id, .lost = old->identity.id, .forfeit = true};
 
-	(void)state;
 	lose(&nodes[1]);
 	strcpy(old->identity.version, "0.6.0");
 	core_start(old);
@@ -218,17 +205,15 @@ static void an_outdated_node_cannot_be_forfeited_while_it_runs(void **state)
 	assert_true(escrow_may_rehome(nodes->escrow, &rehome));
 }
 
-static void a_forfeit_at_another_node_counts_at_the_home(void **state)
+static void a_forfeit_at_another_node_counts_at_the_home(void **)
 {
-	(void)state;
 	lose_a_borrower_after_its_return();
 	forfeit(&nodes[2], &nodes[1]);
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
-static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **state)
+static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 100, LIMIT));
 	run_ms(3000);
 	nodes[1].last_message = ESCROW_RETURN;
@@ -239,9 +224,8 @@ static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **s
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
-static void unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_spend(void **state)
+static void unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_spend(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 100, LIMIT));
 	run_ms(3000);
 	nodes[1].lost = 40;
@@ -254,10 +238,8 @@ static void unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_sp
 	assert_int_equal(nodes[2].share.lost, 40);
 }
 
-static int64_t whole_meter(void *context, const struct escrow_terms *terms, int64_t reported)
+static int64_t whole_meter(void *, const struct escrow_terms *terms, int64_t)
 {
-	(void)context;
-	(void)reported;
 	return *terms->meter.used;
 }
 
@@ -276,18 +258,16 @@ static void restore_unreported_spend(void)
 	assert_int_equal(nodes[0].share.elsewhere, 3001);
 }
 
-static void restored_spend_counts_once_when_its_old_node_returns(void **state)
+static void restored_spend_counts_once_when_its_old_node_returns(void **)
 {
-	(void)state;
 	restore_unreported_spend();
 	run_ms(120000);
 	assert_int_equal(nodes[0].share.elsewhere, 3001);
 	assert_true(spends(&nodes[0], LIMIT - 3001, LIMIT));
 }
 
-static void a_forfeit_does_not_free_restored_spend(void **state)
+static void a_forfeit_does_not_free_restored_spend(void **)
 {
-	(void)state;
 	restore_unreported_spend();
 	lose(&nodes[1]);
 	forfeit(&nodes[0], &nodes[1]);
@@ -310,9 +290,8 @@ static enum escrow_verdict last_verdict(struct node *node, int64_t amount)
 }
 
 /* Until a record tells it of the loan, the home counts it twice: as held by one peer, and as spent by the other. */
-static void a_recall_does_not_miss_a_loan_between_peers(void **state)
+static void a_recall_does_not_miss_a_loan_between_peers(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
 	run_ms(3000);
 	core_isolate(nodes[0].core, 250 * NS_PER_MS);
@@ -339,11 +318,10 @@ static void recall_all_but_a_reservation(void)
 }
 
 /* The borrower had nothing when the recall began, so that recall does not ask it. */
-static void a_loan_that_becomes_known_during_a_recall_is_recalled_too(void **state)
+static void a_loan_that_becomes_known_during_a_recall_is_recalled_too(void **)
 {
 	struct call all;
 
-	(void)state;
 	recall_all_but_a_reservation();
 	nodes[1].reserved = 0;
 	learn_of_a_loan(&nodes[1], 10);
@@ -356,17 +334,15 @@ static void a_loan_that_becomes_known_during_a_recall_is_recalled_too(void **sta
 }
 
 /* The lender has heard of its own loan from a record that was then overwritten. */
-static void a_recall_ends_though_no_record_has_a_loan(void **state)
+static void a_recall_ends_though_no_record_has_a_loan(void **)
 {
-	(void)state;
 	recall_all_but_a_reservation();
 	learn_of_a_loan(&nodes[1], 10);
 	assert_int_equal(last_verdict(&nodes[0], LIMIT), ESCROW_EXHAUSTED);
 }
 
-static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
+static void a_loan_counts_though_its_record_was_lost_with_the_home(void **)
 {
-	(void)state;
 	nodes[0].last_message = ESCROW_LEND;
 	assert_true(spends(&nodes[1], 6000, LIMIT));
 	lose(&nodes[0]);
@@ -376,11 +352,10 @@ static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
 	assert_true(spends(&nodes[2], 2000, LIMIT));
 }
 
-static void a_home_is_lost_before_its_successor_has_its_mints(void **state)
+static void a_home_is_lost_before_its_successor_has_its_mints(void **)
 {
 	struct escrow_workspace *workspace = escrow_workspace_find(nodes[0].escrow, WORKSPACE);
 
-	(void)state;
 	workspace->windows[0] = (struct escrow_window){.end_day = UINT32_MAX, .minted = 1}; /* in no record that left */
 	escrow_set_phase(nodes[0].escrow, ESCROW_DRAINING);
 	run_ms(1000);
@@ -390,9 +365,8 @@ static void a_home_is_lost_before_its_successor_has_its_mints(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
-static void a_node_that_leaves_returns_a_loan_that_comes_late(void **state)
+static void a_node_that_leaves_returns_a_loan_that_comes_late(void **)
 {
-	(void)state;
 	nodes[0].escrow->broken = true; /* it keeps the BORROW, and mints nothing for now */
 	assert_false(spends(&nodes[1], 6000, LIMIT));
 	escrow_set_phase(nodes[1].escrow, ESCROW_LEAVING);
@@ -406,9 +380,8 @@ static void a_node_that_leaves_returns_a_loan_that_comes_late(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
-static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
+static void the_risk_of_a_forfeit_includes_an_overdraft(void **)
 {
-	(void)state;
 	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
 	assert_true(spends(&nodes[0], 1, LIMIT));
 	core_isolate(nodes[1].core, 3600 * NS_PER_S);
@@ -419,11 +392,10 @@ static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
 	assert_int_equal(forfeit(&nodes[0], &nodes[1]), nodes[1].used);
 }
 
-static void nodes_that_overdraw_write_nothing_between_calls(void **state)
+static void nodes_that_overdraw_write_nothing_between_calls(void **)
 {
 	uint64_t seq;
 
-	(void)state;
 	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
 	assert_true(spends(&nodes[0], LIMIT - 300, LIMIT));
 	run_ms(3000);
@@ -447,9 +419,8 @@ static void lend_and_burn(int64_t amount)
 	run_ms(1000);
 }
 
-static void an_old_balance_is_not_worn_out_by_idle_rights(void **state)
+static void an_old_balance_is_not_worn_out_by_idle_rights(void **)
 {
-	(void)state;
 	lend_and_burn(ESCROW_AMOUNT_MAX - LIMIT / 8);
 	for (int i = 0; i < 4; i++) {
 		assert_true(spends(&nodes[1], 1, LIMIT));
@@ -458,9 +429,8 @@ static void an_old_balance_is_not_worn_out_by_idle_rights(void **state)
 	assert_int_equal(nodes[1].escrow->metrics.borrows, 1);
 }
 
-static void a_worn_out_balance_refuses_at_once(void **state)
+static void a_worn_out_balance_refuses_at_once(void **)
 {
-	(void)state;
 	lend_and_burn(ESCROW_AMOUNT_MAX - 10);
 	assert_true(spends(&nodes[1], 10, LIMIT));
 	assert_false(spends(&nodes[1], 1, LIMIT));
@@ -482,11 +452,10 @@ static unsigned count_cold_refusals(unsigned calls)
 	return refused;
 }
 
-static void cold_calls_outlast_loss_and_a_slow_disk_at_the_home(void **state)
+static void cold_calls_outlast_loss_and_a_slow_disk_at_the_home(void **)
 {
 	unsigned refused = 0;
 
-	(void)state;
 	open_cluster(2, 2, CLUSTER_BUDGET_STRICT);
 	network->loss = SIM_ALWAYS / 20;
 	for (uint64_t sync_ms = 2; sync_ms < 250; sync_ms += 60) {
@@ -496,9 +465,8 @@ static void cold_calls_outlast_loss_and_a_slow_disk_at_the_home(void **state)
 	assert_int_equal(refused, 0);
 }
 
-static void a_call_outlasts_a_recall_between_regions(void **state)
+static void a_call_outlasts_a_recall_between_regions(void **)
 {
-	(void)state;
 	open_cluster(3, 3, CLUSTER_BUDGET_STRICT);
 	assert_true(spends(&nodes[1], 1, LIMIT));
 	assert_true(spends(&nodes[2], LIMIT - 1, LIMIT));
@@ -515,9 +483,8 @@ static void expect_refusal_within(uint64_t most_ns, int64_t amount)
 	assert_in_range(monotonic_ns(NULL) - begun_ns, wait_ns, most_ns + 2 * ESCROW_RETRY_NS);
 }
 
-static void a_call_does_not_wait_long_for_silent_nodes(void **state)
+static void a_call_does_not_wait_long_for_silent_nodes(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT));
 	core_isolate(nodes[1].core, 3600 * NS_PER_S);
 	expect_refusal_within(2 * wait_ns, LIMIT - 1);
@@ -536,9 +503,8 @@ static void spend_everywhere(int64_t amount)
 	run_ms(3000);
 }
 
-static void all_regions_count_in_spend_alerts_and_observe(void **state)
+static void all_regions_count_in_spend_alerts_and_observe(void **)
 {
-	(void)state;
 	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_OBSERVE);
 	spend_everywhere(LIMIT / NODES_MAX);
 	for (unsigned i = 0; i < NODES_MAX; i++) {
@@ -548,11 +514,10 @@ static void all_regions_count_in_spend_alerts_and_observe(void **state)
 	}
 }
 
-static void without_a_home_one_node_can_spend_what_all_hold(void **state)
+static void without_a_home_one_node_can_spend_what_all_hold(void **)
 {
 	int64_t held = 0;
 
-	(void)state;
 	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
 	spend_everywhere(1);
 	lose(&nodes[0]);
@@ -564,9 +529,8 @@ static void without_a_home_one_node_can_spend_what_all_hold(void **state)
 	assert_false(spends(&nodes[1], 10, LIMIT));
 }
 
-static void a_peer_is_found_among_many_that_only_seem_live(void **state)
+static void a_peer_is_found_among_many_that_only_seem_live(void **)
 {
-	(void)state;
 	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
 	spend_everywhere(1);
 	for (unsigned i = 0; i < NODES_MAX; i++)
@@ -576,12 +540,11 @@ static void a_peer_is_found_among_many_that_only_seem_live(void **state)
 	assert_true(spends(&nodes[1], held_by(&nodes[17]), LIMIT));
 }
 
-static void of_two_peers_that_need_each_others_rights_one_is_served(void **state)
+static void of_two_peers_that_need_each_others_rights_one_is_served(void **)
 {
 	struct call calls[2];
 	int64_t amount;
 
-	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
 	lose(&nodes[0]);
 	amount = held_by(&nodes[1]) + held_by(&nodes[2]);
@@ -590,9 +553,8 @@ static void of_two_peers_that_need_each_others_rights_one_is_served(void **state
 	assert_int_equal(is_granted(&calls[0]) + is_granted(&calls[1]), 1);
 }
 
-static void a_minority_of_many_nodes_holds_less_than_a_percent(void **state)
+static void a_minority_of_many_nodes_holds_less_than_a_percent(void **)
 {
-	(void)state;
 	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
 	spend_everywhere(1);
 	for (unsigned i = 0; i < NODES_MAX; i++)
@@ -601,7 +563,7 @@ static void a_minority_of_many_nodes_holds_less_than_a_percent(void **state)
 
 /* ---- sums and denials ---- */
 
-static void the_sums_have_a_local_day_that_is_over_in_utc(void **state)
+static void the_sums_have_a_local_day_that_is_over_in_utc(void **)
 {
 	uint32_t yesterday = escrow_today(nodes[1].escrow) - 1;
 	uint32_t quarter = (uint32_t)(gossip_time_ms(nodes[1].core->gossip) * NS_PER_MS / BUDGET_QUARTER_NS);
@@ -610,7 +572,6 @@ static void the_sums_have_a_local_day_that_is_over_in_utc(void **state)
 	budget_calendar_slot slot = &calendar;
 	struct call call;
 
-	(void)state;
 	account = (struct escrow_id){.kind = ESCROW_DAILY, .first_day = yesterday};
 	assert_true(spends(&nodes[2], 1, LIMIT));
 	start(&call, &nodes[1], 1, LIMIT);
@@ -623,13 +584,12 @@ static void the_sums_have_a_local_day_that_is_over_in_utc(void **state)
 }
 
 /* A peer's loan can arrive between the recall and the denial. */
-static void a_denial_counts_what_the_borrower_holds_by_then(void **state)
+static void a_denial_counts_what_the_borrower_holds_by_then(void **)
 {
 	struct escrow_account *borrower;
 	struct escrow_message denial = {.type = ESCROW_LEND, .flags = ESCROW_DENIED, .spare = 10};
 	struct call call;
 
-	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT));
 	run_ms(100);
 	start(&call, &nodes[1], held_by(&nodes[1]) + denial.spare / 2, LIMIT);
@@ -642,9 +602,8 @@ static void a_denial_counts_what_the_borrower_holds_by_then(void **state)
 	assert_true(is_granted(&call));
 }
 
-static void spend_beyond_a_reservation_frees_no_other_reservation(void **state)
+static void spend_beyond_a_reservation_frees_no_other_reservation(void **)
 {
-	(void)state;
 	assert_true(spends(&nodes[1], LIMIT / 4, LIMIT));
 	nodes[1].reserved = LIMIT / 4; /* That call is still under way, */
 	nodes[1].used = LIMIT / 2;     /* and another has ended far beyond its estimate. */

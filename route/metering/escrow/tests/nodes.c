@@ -8,9 +8,8 @@ bool has_majority, seeds_are_silent;
 unsigned seed_count;
 const uint64_t wait_ns = 300 * NS_PER_MS;
 
-uint64_t monotonic_ns(void *context)
+uint64_t monotonic_ns(void *)
 {
-	(void)context;
 	return sim_now_ns(network->sim);
 }
 
@@ -33,9 +32,8 @@ static void on_alert(void *node, const struct escrow_alert *alert)
 	((struct node *)node)->alerts += alert->mark == BUDGET_NEAR;
 }
 
-static unsigned list_seeds(void *context, uint64_t ids[static GOSSIP_SEEDS_MAX])
+static unsigned list_seeds(void *, uint64_t ids[static GOSSIP_SEEDS_MAX])
 {
-	(void)context;
 	for (unsigned i = 0; i < seed_count; i++)
 		ids[i] = seeds_are_silent ? 0 : network->cores[i].identity.id;
 	return seed_count;
@@ -109,16 +107,14 @@ void open_cluster(unsigned count, unsigned regions, enum cluster_budget mode)
 		account = this_week();
 }
 
-int open_nodes(void **state)
+int open_nodes(void **)
 {
-	(void)state;
 	open_cluster(3, 1, CLUSTER_BUDGET_STRICT);
 	return 0;
 }
 
-int close_nodes(void **state)
+int close_nodes(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < network->count; i++) {
 		if (nodes[i].escrow)
 			escrow_close(nodes[i].escrow);

@@ -1,4 +1,6 @@
 /* Standing shares: what a node keeps of a quiet budget, and how many of them it may have. */
+#include <stdcountof.h>
+
 #include "route/metering/escrow/tests/nodes.h"
 
 static void configure_budget(struct node *node, uint64_t name, int64_t limit)
@@ -10,24 +12,22 @@ static void configure_budget(struct node *node, uint64_t name, int64_t limit)
 	assert_true(escrow_notify(node->escrow, &notice));
 }
 
-static void a_standing_share_follows_its_limit(void **state)
+static void a_standing_share_follows_its_limit(void **)
 {
 	static const int64_t limits[] = {100000, 1000000, 10000, -1};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+	for (size_t i = 0; i < countof(limits); i++) {
 		configure_budget(&nodes[1], 1, limits[i]);
 		run_ms(1000);
 		assert_int_equal(held_by(&nodes[1]) / 10, escrow_max(limits[i], 0) * 3 / 10000);
 	}
 }
 
-static void a_reset_raises_the_standing_limit_of_its_own_window_alone(void **state)
+static void a_reset_raises_the_standing_limit_of_its_own_window_alone(void **)
 {
 	struct escrow *escrow = nodes[1].escrow;
 	struct escrow_id next = account = this_week();
 
-	(void)state;
 	next.first_day = escrow_end_day(&account);
 	nodes[1].forgiven = 5000;
 	escrow_note_use(escrow, &(struct escrow_terms){.id = account, .workspace = WORKSPACE, .limit = LIMIT + 5000});
@@ -39,9 +39,8 @@ static void a_reset_raises_the_standing_limit_of_its_own_window_alone(void **sta
 	assert_int_equal(escrow_standing_limit(escrow, &next, 0), LIMIT);
 }
 
-static void a_recalled_share_is_fetched_again_unless_little_is_left(void **state)
+static void a_recalled_share_is_fetched_again_unless_little_is_left(void **)
 {
-	(void)state;
 	account = this_week();
 	configure_budget(&nodes[1], account.name, LIMIT);
 	run_ms(1000);
@@ -55,12 +54,11 @@ static void a_recalled_share_is_fetched_again_unless_little_is_left(void **state
 	assert_int_equal(held_by(&nodes[1]), 0);
 }
 
-static void a_quiet_account_closes_though_a_crash_has_left_its_block(void **state)
+static void a_quiet_account_closes_though_a_crash_has_left_its_block(void **)
 {
 	struct escrow_id other = this_week();
 	struct escrow_account *open;
 
-	(void)state;
 	other.name = 1; /* this node has no meter for it */
 	configure_budget(&nodes[1], other.name, LIMIT);
 	run_ms(1000);
@@ -71,13 +69,12 @@ static void a_quiet_account_closes_though_a_crash_has_left_its_block(void **stat
 	assert_int_equal(nodes[1].escrow->accounts.count, 0);
 }
 
-static void a_block_that_a_crash_has_left_is_written_off_though_the_budget_has_no_receipt(void **state)
+static void a_block_that_a_crash_has_left_is_written_off_though_the_budget_has_no_receipt(void **)
 {
 	struct escrow_notice notice = {
 		.unused = true, .terms = {.workspace = WORKSPACE, .limit = LIMIT, .scope_id = "key"}};
 	struct escrow_account *open;
 
-	(void)state;
 	notice.terms.id = account = this_week();
 	open = escrow_account_open(nodes[1].escrow, &account, WORKSPACE);
 	open->own.row.charged = 10;
@@ -104,12 +101,11 @@ static bool stands(const struct node *node, uint64_t name)
 	return escrow_stands(node->escrow, &(struct escrow_id){.name = name, .kind = ESCROW_WEEKLY});
 }
 
-static void a_crowd_gets_a_bounded_number_of_shares_and_a_stop_returns_them(void **state)
+static void a_crowd_gets_a_bounded_number_of_shares_and_a_stop_returns_them(void **)
 {
 	enum { MANY = 100000, NEW_KEY = 2 * MANY };
 	struct node *node = &nodes[1];
 
-	(void)state;
 	for (uint64_t name = 1; name <= 2 * ESCROW_STANDING_MAX; name++)
 		configure_budget(node, name, 1000);
 	run_ms(100);
@@ -135,12 +131,11 @@ static void use_in(struct node *node, uint64_t workspace, uint64_t name)
 	escrow_note_use(node->escrow, &terms);
 }
 
-static void a_workspace_cannot_take_the_places_of_another(void **state)
+static void a_workspace_cannot_take_the_places_of_another(void **)
 {
 	enum { PLACES = ESCROW_STANDING_MAX, OTHER = WORKSPACE + 1 };
 	unsigned counts[2] = {0};
 
-	(void)state;
 	for (uint64_t name = 0; name < 3 * PLACES; name++)
 		use_in(&nodes[1], name / PLACES == 1 ? OTHER : WORKSPACE, name);
 	for (uint64_t name = 0; name < 3 * PLACES; name++)

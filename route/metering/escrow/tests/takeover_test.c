@@ -30,25 +30,22 @@ static void hide_a_ceiling(void)
 		&(struct escrow_message){.node = former, .ceiling = 8000});
 }
 
-static void a_home_learns_an_earlier_ceiling_from_a_voter(void **state)
+static void a_home_learns_an_earlier_ceiling_from_a_voter(void **)
 {
-	(void)state;
 	hide_a_ceiling();
 	assert_false(spends(&nodes[0], LIMIT - 8000 + 1, LIMIT));
 	assert_true(spends(&nodes[0], LIMIT - 8000, LIMIT));
 }
 
-static void a_former_home_cannot_borrow_what_it_may_have_lent(void **state)
+static void a_former_home_cannot_borrow_what_it_may_have_lent(void **)
 {
-	(void)state;
 	hide_a_ceiling();
 	assert_false(spends(&nodes[1], 8000, LIMIT));
 	assert_int_equal(escrow_outstanding(escrow_account_open(nodes[0].escrow, &account, WORKSPACE)), 8000);
 }
 
-static void a_former_home_withdraws_what_it_never_minted(void **state)
+static void a_former_home_withdraws_what_it_never_minted(void **)
 {
-	(void)state;
 	hide_a_ceiling();
 	assert_false(spends(&nodes[0], LIMIT, LIMIT));
 	network_heal(network);
@@ -56,17 +53,15 @@ static void a_former_home_withdraws_what_it_never_minted(void **state)
 	assert_true(spends(&nodes[0], LIMIT, LIMIT));
 }
 
-static void a_home_without_a_majority_mints_nothing(void **state)
+static void a_home_without_a_majority_mints_nothing(void **)
 {
-	(void)state;
 	open_voters(3);
 	core_isolate(nodes[0].core, 3600 * NS_PER_S);
 	assert_false(spends(&nodes[0], 100, LIMIT));
 }
 
-static void a_successor_counts_the_mints_from_before_there_were_voters(void **state)
+static void a_successor_counts_the_mints_from_before_there_were_voters(void **)
 {
-	(void)state;
 	open_before_voters();
 	assert_true(spends(&nodes[0], 5000, LIMIT));
 	seeds_are_silent = false;
@@ -76,9 +71,8 @@ static void a_successor_counts_the_mints_from_before_there_were_voters(void **st
 	assert_true(spends(&nodes[1], LIMIT - 5000 - LIMIT / 100, LIMIT));
 }
 
-static void later_mints_do_not_stand_in_for_a_missing_one_from_before(void **state)
+static void later_mints_do_not_stand_in_for_a_missing_one_from_before(void **)
 {
-	(void)state;
 	open_before_voters();
 	escrow_workspace_find(nodes[0].escrow, WORKSPACE)->windows[0] =
 		(struct escrow_window){.end_day = UINT32_MAX, .minted = 100, .unannounced = 100}; /* in no record */
@@ -93,12 +87,11 @@ static void later_mints_do_not_stand_in_for_a_missing_one_from_before(void **sta
 }
 
 /* The third node forfeits while it lacks the row in which the lost node has withdrawn its ceiling. */
-static void a_forfeit_that_was_out_of_date_does_not_void_the_next(void **state)
+static void a_forfeit_that_was_out_of_date_does_not_void_the_next(void **)
 {
 	struct escrow_account *open;
 	uint64_t lost;
 
-	(void)state;
 	open_voters(3);
 	lost = nodes[1].core->identity.id;
 	assert_true(spends(&nodes[1], 100, LIMIT));
@@ -118,9 +111,8 @@ static void a_forfeit_that_was_out_of_date_does_not_void_the_next(void **state)
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
-static void a_home_mints_alone_once_the_lost_voters_are_removed(void **state)
+static void a_home_mints_alone_once_the_lost_voters_are_removed(void **)
 {
-	(void)state;
 	open_voters(3);
 	seed_count = 0;
 	lose(&nodes[1]);
@@ -134,11 +126,10 @@ static void a_home_mints_alone_once_the_lost_voters_are_removed(void **state)
 }
 
 /* Its memory does not say whether it had caught up before it crashed. */
-static void a_home_that_loads_its_term_catches_up_with_the_voters(void **state)
+static void a_home_that_loads_its_term_catches_up_with_the_voters(void **)
 {
 	struct escrow *escrow;
 
-	(void)state;
 	open_voters(3);
 	escrow = nodes[0].escrow;
 	gossip_catch_up(escrow->gossip); /* a new process has compared no heads */
@@ -150,9 +141,8 @@ static void a_home_that_loads_its_term_catches_up_with_the_voters(void **state)
 	assert_false(escrow_home(escrow, WORKSPACE).is_behind);
 }
 
-static void a_successor_sends_the_alerts(void **state)
+static void a_successor_sends_the_alerts(void **)
 {
-	(void)state;
 	open_voters(3);
 	account = this_week();
 	lose(&nodes[0]);
@@ -162,12 +152,11 @@ static void a_successor_sends_the_alerts(void **state)
 }
 
 /* The voters that are left are too few to name another. */
-static void a_successor_is_lost_before_it_has_taken_over(void **state)
+static void a_successor_is_lost_before_it_has_taken_over(void **)
 {
 	const struct escrow_term *term;
 	struct node *successor;
 
-	(void)state;
 	open_voters(3);
 	term = &escrow_workspace_find(nodes[0].escrow, WORKSPACE)->term;
 	escrow_set_phase(nodes[1].escrow, ESCROW_SILENT);

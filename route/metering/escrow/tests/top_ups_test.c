@@ -11,9 +11,8 @@ enum { WAITING = 1, CUT_MS = 60000 };
 static struct world world;
 static struct escrow_service *services[NODES];
 
-static bool find_no_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
+static bool find_no_meter(void *, const struct escrow_id *, struct escrow_meter *)
 {
-	(void)context, (void)id, (void)meter;
 	return false;
 }
 
@@ -96,9 +95,8 @@ static void cut_off(unsigned node)
 	}
 }
 
-static void on_done(struct escrow_top_up *top_up)
+static void on_done(struct escrow_top_up *)
 {
-	(void)top_up;
 }
 
 /* An empty reference offers none, and only asks for the top-up that is open. */
@@ -126,12 +124,11 @@ static bool is_chosen(void *top_up)
 	return ((const struct escrow_top_up *)top_up)->chosen;
 }
 
-static void a_top_up_that_no_majority_stored_is_void_when_its_record_arrives(void **state)
+static void a_top_up_that_no_majority_stored_is_void_when_its_record_arrives(void **)
 {
 	struct escrow_top_up first, second, later;
 	unsigned home, successor;
 
-	(void)state;
 	open_voters();
 	home = home_seen_by(0);
 

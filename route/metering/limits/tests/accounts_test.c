@@ -17,7 +17,7 @@ static void *take(struct limit_accounts *accounts, enum account_kind kind, uint6
 	return account;
 }
 
-static void test_only_what_the_predecessor_used_is_current(void **state)
+static void test_only_what_the_predecessor_used_is_current(void **)
 {
 	struct limit_accounts first = {0}, failed = {0}, second = {0};
 	size_t bytes = limit_accounts_region_bytes();
@@ -25,7 +25,6 @@ static void test_only_what_the_predecessor_used_is_current(void **state)
 	const uint64_t name = 7, same_bucket = name + (UINT64_C(1) << 32);
 	void *budget, *balance, *unused;
 
-	(void)state;
 	assert_true(region != MAP_FAILED && limit_accounts_share(&first, region, false));
 	budget = take(&first, ACCOUNT_BUDGET, name, ACCOUNT_NEW);
 	balance = take(&first, ACCOUNT_BALANCE, name, ACCOUNT_NEW);
@@ -50,20 +49,18 @@ static void test_only_what_the_predecessor_used_is_current(void **state)
 	munmap(region, bytes);
 }
 
-static void count_want(void *count, const struct account_want *want)
+static void count_want(void *count, const struct account_want *)
 {
-	(void)want;
 	++*(unsigned *)count;
 }
 
-static void test_only_a_retired_process_leaves_wants(void **state)
+static void test_only_a_retired_process_leaves_wants(void **)
 {
 	struct limit_accounts accounts = {0};
 	size_t bytes = limit_accounts_region_bytes();
 	void *region = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	unsigned served = 0;
 
-	(void)state;
 	assert_true(region != MAP_FAILED && limit_accounts_share(&accounts, region, false));
 	for (unsigned retired = 0; retired <= 1; retired++) {
 		accounts.retired = retired;

@@ -45,12 +45,11 @@ static void expect_the_greater(struct limit_meter found, struct limit_meter a, s
 	}
 }
 
-static void test_a_merge_holds_the_greater_at_each_moment(void **state)
+static void test_a_merge_holds_the_greater_at_each_moment(void **)
 {
 	const struct limit_time noon = at(NOON_NS);
 	struct limit_meter a, b, merged;
 
-	(void)state;
 	print_message("seeds 0 to %d\n", SEEDS);
 	for (uint64_t seed = 0; seed < SEEDS; seed++) {
 		use_until_noon(&a, seed);
@@ -62,13 +61,12 @@ static void test_a_merge_holds_the_greater_at_each_moment(void **state)
 }
 
 /* Each process binds only one of the meters. */
-static void test_meters_pass_through_many_processes_unchanged(void **state)
+static void test_meters_pass_through_many_processes_unchanged(void **)
 {
 	struct limit_history history = {0}, next;
 	struct limit_meter meters[3], found;
 	struct limit_time time = at(NOON_NS);
 
-	(void)state;
 	for (unsigned i = 0; i < 3; i++)
 		use_until_noon(&meters[i], i);
 	for (unsigned process = 0; process < 20; process++) {

@@ -9,9 +9,8 @@
 
 enum { OWNER, OTHER, SHARDS };
 
-static void ignore(struct limit_request *request)
+static void ignore(struct limit_request *)
 {
-	(void)request;
 }
 
 static void deliver_all(struct shard *shards)
@@ -31,7 +30,7 @@ static bool ask(struct shard *shards, struct limit_request *request, struct limi
 	return request->admitted;
 }
 
-static void test_a_request_does_not_overtake_the_settlement_that_frees_its_slot(void **state)
+static void test_a_request_does_not_overtake_the_settlement_that_frees_its_slot(void **)
 {
 	static const struct limit_hooks hooks;
 	static struct shard shards[SHARDS];
@@ -44,7 +43,6 @@ static void test_a_request_does_not_overtake_the_settlement_that_frees_its_slot(
 	struct limit_book *book = limit_book_open(SHARDS);
 	struct limit_request first, second, third;
 
-	(void)state;
 	for (unsigned i = 0; i < SHARDS; i++) {
 		shards[i].index = i;
 		mailbox_init(&shards[i].mailbox);

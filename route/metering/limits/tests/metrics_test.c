@@ -3,10 +3,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
-static void test_series(void **state)
+static void test_series(void **)
 {
 	static const char *const expected[] = {
 		"# TYPE tollgate_limit_refusals_total counter\n",
@@ -22,14 +23,13 @@ static void test_series(void **state)
 	char memory[8192] = "";
 	struct text text = text_over(memory, sizeof(memory) - 1);
 
-	(void)state;
 	assert_non_null(book);
 	metric_add(&first.metrics.refusals[LIMIT_TPM], 2);
 	metric_add(&second.metrics.refusals[LIMIT_TPM], 3);
 	metric_add(&second.metrics.messages, 7);
 	limit_metrics_print((struct metrics_shards){bases, 2, offsetof(struct limit_shard, metrics)}, book, &text);
 	limit_book_close(book);
-	for (unsigned i = 0; i < sizeof(expected) / sizeof(expected[0]); i++)
+	for (unsigned i = 0; i < countof(expected); i++)
 		if (!strstr(memory, expected[i]))
 			fail_msg("missing: %s", expected[i]);
 	assert_null(strstr(memory, "=\"\""));

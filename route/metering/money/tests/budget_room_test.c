@@ -11,7 +11,7 @@
 
 enum { DAY = 20454 /* 2026-01-01 */ };
 
-static void test_the_tightest_account_counts(void **state)
+static void test_the_tightest_account_counts(void **)
 {
 	struct budget_accounts accounts = {0};
 	struct budget_meter meter = {.accounts = &accounts};
@@ -19,7 +19,6 @@ static void test_the_tightest_account_counts(void **state)
 	const struct budget_scope scopes[] = {
 		{.meter = &meter, .limits_nusd = {1000, -1, 1500}}, {.balance = &balance}};
 
-	(void)state;
 	budget_settle(scopes, 1, DAY, 0, 400);
 	assert_int_equal(budget_room_of(scopes, 1, DAY).left_nusd, 600);
 	assert_int_equal(budget_room_of(scopes, 2, DAY).left_nusd, 200);
@@ -28,14 +27,13 @@ static void test_the_tightest_account_counts(void **state)
 	assert_int_equal(budget_room_of(scopes, 1, DAY + 2).left_nusd, 0);
 }
 
-static void test_no_call_waits_for_a_batch(void **state)
+static void test_no_call_waits_for_a_batch(void **)
 {
 	struct budget_accounts accounts = {0};
 	struct budget_meter meter = {.accounts = &accounts};
 	const struct budget_scope scope = {.meter = &meter, .limits_nusd = {1000, -1, 1500}};
 	struct budget_room room;
 
-	(void)state;
 	budget_settle(&scope, 1, DAY, 0, 100);
 	budget_reserve(&scope, 1, DAY, 500);
 	budget_spare(&scope, 1, DAY, 200);
@@ -45,7 +43,7 @@ static void test_no_call_waits_for_a_batch(void **state)
 	assert_int_equal(room.unspent_nusd, 900);
 }
 
-static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void **state)
+static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void **)
 {
 	struct budget_accounts accounts[2] = {0};
 	struct budget_meter person = {.accounts = &accounts[0]}, key = {.accounts = &accounts[1]};
@@ -53,7 +51,6 @@ static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void 
 		{.meter = &person, .limits_nusd = {9000, -1, 1000}}, {.meter = &key, .limits_nusd = {10000, -1, -1}}};
 	struct budget_refusal refusal;
 
-	(void)state;
 	budget_reserve(scopes, 2, DAY, 30 + 11); /* its own, and more than a hundredth for another call */
 	assert_false(budget_claim_alone(scopes, 2, DAY, 30, 4000, &refusal));
 	assert_ptr_equal(refusal.meter, &person);
@@ -71,14 +68,13 @@ static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void 
 	assert_true(budget_claim_alone(scopes, 2, DAY, 4030, 100, &refusal)); /* a second attempt */
 }
 
-static void test_a_call_runs_alone_beside_a_batch_but_not_without_money(void **state)
+static void test_a_call_runs_alone_beside_a_batch_but_not_without_money(void **)
 {
 	struct budget_accounts accounts = {0};
 	struct budget_meter meter = {.accounts = &accounts};
 	const struct budget_scope scope = {.meter = &meter, .limits_nusd = {1000, -1, -1}};
 	struct budget_refusal refusal;
 
-	(void)state;
 	budget_reserve(&scope, 1, DAY, 600);
 	budget_spare(&scope, 1, DAY, 600);
 	assert_true(budget_claim_alone(&scope, 1, DAY, 0, 4000, &refusal));

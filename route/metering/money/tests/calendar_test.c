@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <time.h>
@@ -17,7 +18,7 @@ enum { FIRST_DAY = 20454 /* 2026-01-01 */, QUARTER_S = 900 };
 static const char *const names[] = {"Europe/Berlin", "America/Los_Angeles", "America/Santiago", "America/Havana",
 	"Asia/Beirut", "Africa/Cairo", "America/Nuuk", "Australia/Lord_Howe", "Antarctica/Troll", "Asia/Kathmandu",
 	"Pacific/Chatham", "Pacific/Kiritimati", "Etc/GMT+12"};
-enum { ZONES = sizeof(names) / sizeof(names[0]) };
+enum { ZONES = countof(names) };
 
 static uint32_t moment_of(uint32_t quarter)
 {
@@ -53,11 +54,10 @@ static void walk_windows(const struct budget_calendar *calendar, enum budget_win
 	}
 }
 
-static void test_two_years_agree_with_libc(void **state)
+static void test_two_years_agree_with_libc(void **)
 {
 	static struct zone zone;
 
-	(void)state;
 	for (unsigned i = 0; i < ZONES; i++) {
 		assert_int_equal(zone_load(slice_of_string(names[i]), &zone), 0);
 		setenv("TZ", names[i], 1);
@@ -85,12 +85,11 @@ static void change_zone(const struct zone *from, const struct zone *to, enum bud
 	assert_memory_equal(&later, &same, sizeof(same));
 }
 
-static void test_a_new_zone_applies_from_the_next_window(void **state)
+static void test_a_new_zone_applies_from_the_next_window(void **)
 {
 	static struct zone zones[ZONES];
 	const uint32_t first = (FIRST_DAY + 149) * BUDGET_QUARTERS_A_DAY; /* two days before Monday, June 1 */
 
-	(void)state;
 	for (unsigned i = 0; i < ZONES; i++)
 		assert_int_equal(zone_load(slice_of_string(names[i]), &zones[i]), 0);
 	for (unsigned from = 0; from <= ZONES; from++)

@@ -5,12 +5,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static void refuse(void *context, unsigned line, unsigned column, const char *message)
 {
@@ -102,13 +101,12 @@ static void check_line(char *line)
 	settings_free(settings);
 }
 
-static void a_thousand_usages_cost_what_calc_price_says(void **state)
+static void a_thousand_usages_cost_what_calc_price_says(void **)
 {
 	FILE *file = fopen("route/metering/money/tests/usages.txt", "r");
 	unsigned count = 0;
 	char line[1024];
 
-	(void)state;
 	assert_non_null(file);
 	while (fgets(line, sizeof(line), file)) {
 		if (line[0] == '#')
@@ -124,7 +122,7 @@ static const char every_rate[] =
 	"price: { input: 1, output: 2, cache_write_1h: 3, audio_input: 4, audio_output: 5, web_search: 0 },"
 	"price_variants: [{ service_tier: priority, price: { input: 6, output: 7 } }]";
 
-static void what_has_no_rate_is_incomplete(void **state)
+static void what_has_no_rate_is_incomplete(void **)
 {
 	static const struct usage usages[] = {
 		{.prompt_tokens = 9, .cache_write_tokens = 9, .cache_write_1h_tokens = 9},
@@ -135,8 +133,7 @@ static void what_has_no_rate_is_incomplete(void **state)
 	struct settings *plain = load_model("openai", "m", "price: { input: 1, output: 0 }"),
 			*full = load_model("openai", "m", every_rate);
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(usages); i++) {
+	for (size_t i = 0; i < countof(usages); i++) {
 		struct cost cost = price_charge(&plain->models[0].price, &usages[i], 0, 0);
 
 		assert_true(cost.incomplete);
@@ -148,7 +145,7 @@ static void what_has_no_rate_is_incomplete(void **state)
 	settings_free(full);
 }
 
-static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
+static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **)
 {
 	static const struct {
 		char request[256]; /* with the parser's padding */
@@ -175,8 +172,7 @@ static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
 	struct json_parser *json = json_parser_open(1024);
 	struct json_error error;
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct price_bound bound = {.prompt_tokens = 10, .completion_tokens = 1};
 
 		assert_int_equal(json_parse(json, slice_of_string(rows[i].request), &error), 0);
@@ -188,7 +184,7 @@ static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
 	settings_free(settings);
 }
 
-static void days_and_hours_begin_and_end_to_the_second(void **state)
+static void days_and_hours_begin_and_end_to_the_second(void **)
 {
 	enum { HOUR = 3600, DAY = 24 * HOUR };
 	static const uint64_t rows[][2] = {{6 * HOUR - 1, 2}, {6 * HOUR, 1}, {22 * HOUR + 1799, 1},
@@ -197,8 +193,7 @@ static void days_and_hours_begin_and_end_to_the_second(void **state)
 		"price: { input: 1, output: 0 }, price_variants: [{ hours: 22:30-06:00, price: { input: 2 } },"
 		"{ since: 1970-01-03, price: { input: 3 } }]");
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		assert_int_equal(
 			price_at(&settings->models[0].price, rows[i][0] * NS_PER_S)->input_pusd, rows[i][1] * 1000000);
 	settings_free(settings);
@@ -214,29 +209,26 @@ static int64_t charge_nusd(const char *provider, const char *model, struct usage
 	return cost.total_nusd;
 }
 
-static void groq_charges_ten_seconds_at_least(void **state)
+static void groq_charges_ten_seconds_at_least(void **)
 {
-	(void)state;
 	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 1000}), 308334);
 	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 12000}), 370000);
 	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){0}), 0);
 	assert_int_equal(charge_nusd("openai", "whisper-1", (struct usage){.audio_ms = 1000}), 100000);
 }
 
-static void the_latest_mistral_large_costs_what_its_dated_name_does(void **state)
+static void the_latest_mistral_large_costs_what_its_dated_name_does(void **)
 {
 	const struct usage usage = {.prompt_tokens = 100, .cached_tokens = 10, .completion_tokens = 7};
 
-	(void)state;
 	assert_int_equal(charge_nusd("mistral", "mistral-large-latest", usage),
 		charge_nusd("mistral", "mistral-large-4", usage));
 }
 
-static void mantle_has_its_own_names_and_charges_more_for_long_prompts(void **state)
+static void mantle_has_its_own_names_and_charges_more_for_long_prompts(void **)
 {
 	const struct usage usage = {.prompt_tokens = 300000, .completion_tokens = 1000};
 
-	(void)state;
 	assert_int_equal(charge_nusd("bedrock", "openai.gpt-5.4", usage), 1674750000);
 	assert_int_equal(charge_nusd("bedrock", "openai.gpt-5.5", usage), 3349500000);
 	assert_int_equal(
@@ -245,22 +237,20 @@ static void mantle_has_its_own_names_and_charges_more_for_long_prompts(void **st
 		charge_nusd("bedrock", "moonshot.kimi-k2-thinking", usage));
 }
 
-static void azure_charges_bings_rate_for_a_search_except_with_claude(void **state)
+static void azure_charges_bings_rate_for_a_search_except_with_claude(void **)
 {
 	const struct usage usage = {.web_searches = 1};
 
-	(void)state;
 	assert_int_equal(charge_nusd("azure", "gpt-5.4", usage), 14000000);
 	assert_int_equal(charge_nusd("azure", "gpt-6.2-sol", usage), 14000000);
 	assert_int_equal(charge_nusd("azure", "claude-opus-5-5", usage), 10000000);
 	assert_int_equal(charge_nusd("openai", "gpt-5.4", usage), 10000000);
 }
 
-static void bedrock_charges_more_in_govcloud_and_for_nova_abroad(void **state)
+static void bedrock_charges_more_in_govcloud_and_for_nova_abroad(void **)
 {
 	const struct usage usage = {.prompt_tokens = 100000, .completion_tokens = 1000};
 
-	(void)state;
 	assert_int_equal(charge_nusd("bedrock", "us-gov.anthropic.claude-opus-5-5", usage), 504000000);
 	assert_int_equal(charge_nusd("bedrock", "us.anthropic.claude-opus-5-5", usage), 462000000);
 	assert_int_equal(charge_nusd("bedrock", "us-gov.anthropic.claude-sonnet-4-5-20250929-v1:0", usage), 378000000);
@@ -270,13 +260,12 @@ static void bedrock_charges_more_in_govcloud_and_for_nova_abroad(void **state)
 	assert_int_equal(charge_nusd("bedrock", "global.openai.gpt-5.4", usage), 265000000);
 }
 
-static void flex_costs_what_a_batch_does_at_the_three_clouds(void **state)
+static void flex_costs_what_a_batch_does_at_the_three_clouds(void **)
 {
 	const struct usage usage = {
 		.prompt_tokens = 100000, .cached_tokens = 50000, .completion_tokens = 1000, .way.tier = WAY_TIER_FLEX};
 	struct settings *groq = load_model("groq", "openai/gpt-oss-120b", "");
 
-	(void)state;
 	assert_int_equal(charge_nusd("azure", "gpt-5.4", usage), 76250000);
 	assert_int_equal(charge_nusd("bedrock", "us.amazon.nova-pro-v1:0", usage), 26600000);
 	assert_int_equal(charge_nusd("vertex", "gemini-3.5-flash", usage), 45750000);
@@ -286,7 +275,7 @@ static void flex_costs_what_a_batch_does_at_the_three_clouds(void **state)
 	settings_free(groq);
 }
 
-static void flex_keeps_its_ratio_to_a_written_price(void **state)
+static void flex_keeps_its_ratio_to_a_written_price(void **)
 {
 	static const struct {
 		const char *provider, *variants;
@@ -299,8 +288,7 @@ static void flex_keeps_its_ratio_to_a_written_price(void **state)
 	};
 	const struct usage usage = {.prompt_tokens = 100000, .way.tier = WAY_TIER_FLEX};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct settings *settings;
 		char price[256];
 
@@ -312,7 +300,7 @@ static void flex_keeps_its_ratio_to_a_written_price(void **state)
 	}
 }
 
-static void a_rate_that_is_written_as_zero_costs_nothing(void **state)
+static void a_rate_that_is_written_as_zero_costs_nothing(void **)
 {
 	static const struct {
 		const char *rate;
@@ -335,8 +323,7 @@ static void a_rate_that_is_written_as_zero_costs_nothing(void **state)
 	};
 	const char *const variant = "price: { input: 7, output: 7 }, price_variants: [{ since: 1970-01-02, ";
 
-	(void)state;
-	for (size_t i = 0; i < 2 * COUNT(rows); i++) {
+	for (size_t i = 0; i < 2 * countof(rows); i++) {
 		char more[256];
 		struct settings *settings;
 		struct cost cost;

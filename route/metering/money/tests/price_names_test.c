@@ -5,13 +5,13 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include <cmocka.h>
 
-static void refuse(void *context, unsigned line, unsigned column, const char *message)
+static void refuse(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("%u:%u: %s", line, column, message);
 }
 
@@ -34,7 +34,7 @@ static const struct price_settings *find(const struct settings *settings, struct
 	return price_of_name(settings, &settings->models[0].deployments[0], name);
 }
 
-static void a_configured_model_of_the_provider_comes_first(void **state)
+static void a_configured_model_of_the_provider_comes_first(void **)
 {
 	struct settings *settings = load(
 		"{ id: m, provider: p, catalog_provider: anthropic },"
@@ -42,7 +42,6 @@ static void a_configured_model_of_the_provider_comes_first(void **state)
 		"{ id: own, provider: p, upstream_model: claude-opus-4-6, price: { input: 99, output: 1 } }");
 	char too_long[400];
 
-	(void)state;
 	assert_ptr_equal(find(settings, SLICE("claude-opus-4-6")), &settings->models[2].price);
 	assert_ptr_equal(find(settings, SLICE("claude-opus-4-6-20260205")), &settings->models[2].price);
 	assert_true(find(settings, SLICE("claude-haiku-4-5"))->from_catalog);
@@ -73,12 +72,11 @@ static void compare_with_configured(void *listing, struct slice name)
 	settings_free(settings);
 }
 
-static void the_catalog_gives_what_a_configured_model_would_get(void **state)
+static void the_catalog_gives_what_a_configured_model_would_get(void **)
 {
 	static const char *const providers[] = {"anthropic", "mistral", "bedrock"};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(providers) / sizeof(*providers); i++) {
+	for (size_t i = 0; i < countof(providers); i++) {
 		struct settings *settings;
 		char model[128];
 
@@ -89,14 +87,13 @@ static void the_catalog_gives_what_a_configured_model_would_get(void **state)
 	}
 }
 
-static void an_azure_deployment_that_answers_as_its_model_has_the_discount_of_flex(void **state)
+static void an_azure_deployment_that_answers_as_its_model_has_the_discount_of_flex(void **)
 {
 	struct settings *azure = load("{ id: m, provider: p, catalog_provider: azure, upstream_model: production }");
 	struct settings *groq = load("{ id: m, provider: p, catalog_provider: groq }");
 	const struct usage usage = {.prompt_tokens = 100000, .way.tier = WAY_TIER_FLEX};
 	const struct cost cost = price_charge(find(azure, SLICE("gpt-5.4-2026-03-05")), &usage, 0, 0);
 
-	(void)state;
 	assert_int_equal(cost.total_nusd, 125000000);
 	assert_false(cost.incomplete);
 	assert_false(find(groq, SLICE("openai/gpt-oss-120b"))->flex_as_batch);

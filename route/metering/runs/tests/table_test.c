@@ -74,13 +74,12 @@ static void expect(struct run_table *table, struct run_id id, uint32_t now_s, in
 	assert_int_equal(totals.used.nusd, used_nusd);
 }
 
-static void test_a_successor_shares_open_calls_and_a_restart_writes_them_off(void **state)
+static void test_a_successor_shares_open_calls_and_a_restart_writes_them_off(void **)
 {
 	const struct run_id id = id_of("a", 1);
 	struct node node = open_node(), successor = node;
 	struct run_hold open;
 
-	(void)state;
 	spend(node.table, id, NOW_S, 25); /* more than it claimed */
 	open = claim(node.table, id, NOW_S, 100);
 	claim(node.table, id, NOW_S, 7);
@@ -103,7 +102,7 @@ static int64_t unaccounted_nusd(struct run_table *table, struct run_id id, uint3
 	return run_table_read(table, &id, NOW_S).unaccounted_nusd;
 }
 
-static void test_a_release_frees_only_what_was_lost_before_it(void **state)
+static void test_a_release_frees_only_what_was_lost_before_it(void **)
 {
 	struct run_id id = id_of("a", 1);
 	struct node node = open_node(), peer = open_node();
@@ -111,7 +110,6 @@ static void test_a_release_frees_only_what_was_lost_before_it(void **state)
 	struct packer rows = PACKER(memory);
 	struct run_hold cut;
 
-	(void)state;
 	claim(node.table, id, NOW_S, 70);
 	run_table_close(node.table);
 	start(&node, false);
@@ -133,11 +131,10 @@ static void test_a_release_frees_only_what_was_lost_before_it(void **state)
 	close_node(&peer);
 }
 
-static void test_a_cut_file_is_made_anew(void **state)
+static void test_a_cut_file_is_made_anew(void **)
 {
 	struct node node = open_node();
 
-	(void)state;
 	spend(node.table, id_of("a", 1), NOW_S, 5);
 	run_table_close(node.table);
 	assert_int_equal(truncate(node.path, HEADER_BYTES + 1), 0);
@@ -147,12 +144,11 @@ static void test_a_cut_file_is_made_anew(void **state)
 	close_node(&node);
 }
 
-static void test_an_idle_run_is_forgotten(void **state)
+static void test_an_idle_run_is_forgotten(void **)
 {
 	const struct run_id id = id_of("a", 1);
 	struct node node = open_node();
 
-	(void)state;
 	spend(node.table, id, NOW_S, 5);
 	expect(node.table, id, NOW_S + RUN_IDLE_S, 5, 5);
 	expect(node.table, id, NOW_S + 2 * RUN_IDLE_S, 5, 5);
@@ -162,12 +158,11 @@ static void test_an_idle_run_is_forgotten(void **state)
 	close_node(&node);
 }
 
-static void test_a_flood_displaces_its_own_idle_runs(void **state)
+static void test_a_flood_displaces_its_own_idle_runs(void **)
 {
 	struct node node = open_node();
 	struct run_hold displaced;
 
-	(void)state;
 	spend(node.table, id_of("quiet", 0), NOW_S, 5);
 	displaced = claim(node.table, id_of("flood", 0), NOW_S, 10);
 	for (unsigned i = 2; i < 10 * RUN_BUCKET_ROWS; i++) {
@@ -191,7 +186,7 @@ static struct slice rows_of(struct run_table *table, struct run_id id, char memo
 	return packed(&rows);
 }
 
-static void test_copies_merge_in_any_order(void **state)
+static void test_copies_merge_in_any_order(void **)
 {
 	const struct run_id id = id_of("a", 1);
 	struct node one = open_node(), other = open_node();
@@ -199,7 +194,6 @@ static void test_copies_merge_in_any_order(void **state)
 	char memory[3][RUN_PACKED_BYTES_MAX];
 	struct slice early = rows_of(one.table, id, memory[0]), late;
 
-	(void)state;
 	run_hold_settle(&open, (struct run_amount){100, 1}, (struct run_amount){30, 1});
 	late = rows_of(one.table, id, memory[1]);
 	spend(other.table, id, NOW_S, 5);
@@ -234,12 +228,11 @@ static void spend_at_both(struct node *one, struct node *other, struct run_id id
 	assert_true(run_table_merge(other->table, &id, now_s, rows_of(one->table, id, memory)));
 }
 
-static void test_many_keys_displace_their_own_teams_runs(void **state)
+static void test_many_keys_displace_their_own_teams_runs(void **)
 {
 	struct node one = open_node(), other = open_node();
 	char key[16];
 
-	(void)state;
 	for (unsigned i = 0; i < RUN_BUCKET_ROWS / 4; i++)
 		spend_at_both(&one, &other, team_id_of("blue", "quiet", i), NOW_S);
 	for (unsigned i = 1; i < 10 * RUN_BUCKET_ROWS; i++) {
@@ -254,14 +247,13 @@ static void test_many_keys_displace_their_own_teams_runs(void **state)
 	close_node(&other);
 }
 
-static void test_a_run_cannot_have_more_rows_than_a_bucket(void **state)
+static void test_a_run_cannot_have_more_rows_than_a_bucket(void **)
 {
 	const struct run_id id = id_of("a", 1);
 	struct node node = open_node();
 	uint64_t row[6] = {0, UINT64_MAX / 2};
 	struct run_hold hold;
 
-	(void)state;
 	for (row[0] = 2; row[0] < 2 + RUN_BUCKET_ROWS; row[0]++)
 		assert_true(run_table_merge(node.table, &id, NOW_S, slice_of(row, sizeof(row))));
 	assert_false(run_table_merge(node.table, &id, NOW_S, slice_of(row, sizeof(row))));
@@ -277,12 +269,11 @@ static void *spend_often(void *table)
 	return NULL;
 }
 
-static void test_threads_lose_nothing(void **state)
+static void test_threads_lose_nothing(void **)
 {
 	struct node node = open_node();
 	pthread_t threads[THREADS];
 
-	(void)state;
 	for (unsigned i = 0; i < THREADS; i++)
 		assert_int_equal(pthread_create(&threads[i], NULL, spend_often, node.table), 0);
 	for (unsigned i = 0; i < THREADS; i++)

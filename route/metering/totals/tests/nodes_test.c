@@ -7,9 +7,8 @@
 
 enum { ORIGINAL = 7, COPIES = 3 };
 
-static void one_node_counts_a_backup_whenever_its_copies_were_born(void **state)
+static void one_node_counts_a_backup_whenever_its_copies_were_born(void **)
 {
-	(void)state;
 	for (unsigned late = 0; late < 1u << COPIES; late++) { /* a bit for each copy that is a millisecond late */
 		struct totals_node nodes[1 + COPIES] = {{.id = ORIGINAL, .is.born_ms = 1}};
 		const struct totals totals = {.nodes = nodes, .node_count = 1 + COPIES};

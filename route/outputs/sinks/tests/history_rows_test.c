@@ -93,11 +93,10 @@ static void check_kind(enum store_query_kind kind, struct rand *rand)
 	}
 }
 
-static void test_cut_and_changed_responses(void **state)
+static void test_cut_and_changed_responses(void **)
 {
 	struct rand rand;
 
-	(void)state;
 	printf("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (enum store_query_kind kind = STORE_QUERY_BY_ID; kind <= STORE_QUERY_SPEND; kind++)

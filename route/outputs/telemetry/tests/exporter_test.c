@@ -48,12 +48,11 @@ static uint64_t pass_ms(unsigned ms, unsigned spans_a_ms)
 	return telemetry->spans->dropped - dropped;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
 	const struct telemetry_settings settings = {.otlp_endpoint = "http://127.0.0.1:4318", .service_name = "test"};
 	char why[256];
 
-	(void)state;
 	courier.shard.now_ns = NS_PER_S;
 	timers_init(&courier.shard.timers, courier.shard.now_ns);
 	telemetry = telemetry_open(SLICE("node"), 1);
@@ -63,18 +62,16 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	exporter_close(exporter);
 	telemetry_close(telemetry);
 	return 0;
 }
 
 /* A busy shard serves 50 small calls a millisecond, each with two spans. Only the first pause may be too long. */
-static void keeps_up_with_a_busy_shard_and_calms_down(void **state)
+static void keeps_up_with_a_busy_shard_and_calms_down(void **)
 {
-	(void)state;
 	for (unsigned spans_a_ms = 25; spans_a_ms <= 200; spans_a_ms *= 2) {
 		pass_ms(200, spans_a_ms);
 		assert_int_equal(pass_ms(1000, spans_a_ms), 0);

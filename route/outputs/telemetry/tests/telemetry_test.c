@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@
 
 #define IDS "-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-"
 
-static void reads_traceparent(void **state)
+static void reads_traceparent(void **)
 {
 	static const char *const good[][2] = {{"00" IDS "01", "00" IDS "01"}, {"00" IDS "00", "00" IDS "00"},
 		{"00" IDS "ff", "00" IDS "03"}, {"cc" IDS "01-more", "00" IDS "01"}};
@@ -22,8 +23,7 @@ static void reads_traceparent(void **state)
 		"00-4bf92f3577b34da6a3ce929d0e0e4736-0000000000000000-01"};
 	struct trace_context context;
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+	for (size_t i = 0; i < countof(good); i++) {
 		char memory[TRACEPARENT_BYTES + 1] = "";
 		struct text header = text_over(memory, TRACEPARENT_BYTES);
 
@@ -31,15 +31,14 @@ static void reads_traceparent(void **state)
 		trace_context_print(&context, &header);
 		assert_string_equal(memory, good[i][1]);
 	}
-	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+	for (size_t i = 0; i < countof(bad); i++)
 		assert_false(trace_context_parse(slice_of_string(bad[i]), &context));
 }
 
-static void nests_messages_in_any_room(void **state)
+static void nests_messages_in_any_room(void **)
 {
 	static const char expected[] = "\x1a\x09\x08\x96\x01\x12\x04z\xef\xbf\xbd";
 
-	(void)state;
 	for (size_t capacity = 1; capacity < sizeof(expected); capacity++) {
 		struct text out = text_over(test_malloc(capacity), capacity);
 		size_t begun = pb_begin(&out, 3);
@@ -54,15 +53,14 @@ static void nests_messages_in_any_room(void **state)
 	}
 }
 
-static void a_length_takes_as_many_bytes_as_it_needs(void **state)
+static void a_length_takes_as_many_bytes_as_it_needs(void **)
 {
 	static const size_t sizes[] = {0, 1, 127, 128, 129, 16383, 16384, 16385};
 	static char letters[16385], nested[sizeof(letters) + 8], direct[sizeof(nested)];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(letters); i++)
 		letters[i] = (char)('a' + i % 26);
-	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+	for (size_t i = 0; i < countof(sizes); i++) {
 		struct text out = text_over(nested, sizeof(nested)), expected = text_over(direct, sizeof(direct));
 
 		pb_string(&out, 2, slice_of(letters, sizes[i]));
@@ -72,12 +70,11 @@ static void a_length_takes_as_many_bytes_as_it_needs(void **state)
 	}
 }
 
-static void a_full_queue_drops_the_newest(void **state)
+static void a_full_queue_drops_the_newest(void **)
 {
 	struct telemetry *telemetry = telemetry_open(SLICE("node"), 1);
 	struct span_queue *queue = telemetry->spans;
 
-	(void)state;
 	for (unsigned round = 1; round <= 2; round++) {
 		for (uint64_t i = 0; i < SPAN_QUEUE_SLOTS; i++) {
 			span_queue_reserve(queue)->parent_id = i;
@@ -94,7 +91,7 @@ static void a_full_queue_drops_the_newest(void **state)
 	telemetry_close(telemetry);
 }
 
-static void reads_partial_success_and_survives_any_cut(void **state)
+static void reads_partial_success_and_survives_any_cut(void **)
 {
 	/* Unknown fields of each wire type, then partial_success { rejected_spans: 300, error_message: "old" }. */
 	const struct slice body = SLICE("\x10\x01\x19"
@@ -102,7 +99,6 @@ static void reads_partial_success_and_survives_any_cut(void **state)
 					"1234\x2a\x01x\x0a\x08\x08\xac\x02\x12\x03old");
 	struct otlp_rejection rejection = otlp_read_response(body);
 
-	(void)state;
 	assert_int_equal(rejection.count, 300);
 	assert_true(slice_equal(rejection.message, SLICE("old")));
 	for (size_t size = 0; size < body.size; size++)
@@ -139,7 +135,7 @@ static void *call_all_models(void *argument)
 	return NULL;
 }
 
-static void series_are_bounded_and_lose_nothing(void **state)
+static void series_are_bounded_and_lose_nothing(void **)
 {
 	struct model_series *series = model_series_open(SHARDS);
 	struct otlp_request request = {.body = text_over(malloc(OTLP_METRICS_BYTES_MAX), OTLP_METRICS_BYTES_MAX)};
@@ -147,7 +143,6 @@ static void series_are_bounded_and_lose_nothing(void **state)
 	struct series_figures sum;
 	uint64_t count = 0, cost_nusd = 0;
 
-	(void)state;
 	for (unsigned i = 0; i < SHARDS; i++) {
 		callers[i] = (struct caller){.series = series, .shard = i};
 		assert_int_equal(pthread_create(&callers[i].thread, NULL, call_all_models, &callers[i]), 0);

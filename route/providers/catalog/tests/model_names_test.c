@@ -5,14 +5,13 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-
-static void the_last_spelling_is_the_plain_name(void **state)
+static void the_last_spelling_is_the_plain_name(void **)
 {
 	static const char *const rows[][2] = {
 		{"gpt-4o-2031-01-02", "gpt-4o"},
@@ -30,19 +29,17 @@ static void the_last_spelling_is_the_plain_name(void **state)
 	};
 	struct model_spellings spellings;
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		model_spellings_of(rows[i][0], &spellings);
 		assert_string_equal(spellings.list[spellings.count - 1], rows[i][1]);
 	}
 }
 
-static void long_names_and_patterns_match_nothing(void **state)
+static void long_names_and_patterns_match_nothing(void **)
 {
 	char name[MODEL_NAME_BYTES_MAX + 2] = {0};
 	struct model_spellings spellings;
 
-	(void)state;
 	memset(name, '*', sizeof(name) - 1);
 	model_spellings_of(name, &spellings);
 	assert_int_equal(spellings.count, 0);
@@ -50,9 +47,8 @@ static void long_names_and_patterns_match_nothing(void **state)
 	assert_true(model_patterns_match(name + 1, "a"));
 }
 
-static void the_first_pattern_that_matches_decides(void **state)
+static void the_first_pattern_that_matches_decides(void **)
 {
-	(void)state;
 	assert_true(model_patterns_match("a  gpt-[45]*", "GPT-5.1"));
 	assert_false(model_patterns_match("gpt-4 gpt-4o-mini", "gpt-4o"));
 	assert_false(model_patterns_match("!*-tts pro*", "pro-tts"));
@@ -60,7 +56,7 @@ static void the_first_pattern_that_matches_decides(void **state)
 	assert_true(model_patterns_match("*llama*", "@cf/meta/llama-3"));
 }
 
-static void a_well_known_host_names_the_provider(void **state)
+static void a_well_known_host_names_the_provider(void **)
 {
 	static const struct {
 		const char *kind, *host, *name;
@@ -82,8 +78,7 @@ static void a_well_known_host_names_the_provider(void **state)
 		{"xai", NULL, "xai"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		const struct provider_settings provider = {
 			.kind = provider_kind_find(rows[i].kind), .host = (char *)(uintptr_t)rows[i].host};
 

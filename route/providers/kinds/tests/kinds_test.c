@@ -4,10 +4,9 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <cmocka.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* One line for each kind, in the table's order. */
 static const struct {
@@ -67,10 +66,9 @@ static void expect_fields(const struct dialect_field *field, const char *wanted)
 	expect(text_slice(&names), wanted);
 }
 
-static void each_kind(void **state)
+static void each_kind(void **)
 {
-	(void)state;
-	for (size_t i = 0; i < COUNT(expected); i++) {
+	for (size_t i = 0; i < countof(expected); i++) {
 		const struct provider_settings provider = {.kind = provider_kind_find(expected[i].name)};
 		const struct chat_target target =
 			dialect_target(&(struct model_settings){0}, &(struct deployment_settings){0}, &provider);
@@ -82,13 +80,12 @@ static void each_kind(void **state)
 		if (provider.kind->dialect)
 			expect_fields(provider.kind->dialect->fields, expected[i].edited_fields);
 	}
-	assert_null(provider_kinds[COUNT(expected)].name);
+	assert_null(provider_kinds[countof(expected)].name);
 	assert_null(provider_kind_find("open"));
 }
 
-static void rows_are_complete(void **state)
+static void rows_are_complete(void **)
 {
-	(void)state;
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		assert_true(kind->image_tokens > 0);
 		assert_true(!kind->list_path != !kind->test_body);
@@ -99,13 +96,12 @@ static void rows_are_complete(void **state)
 	}
 }
 
-static void url_has_the_first_credentials_region(void **state)
+static void url_has_the_first_credentials_region(void **)
 {
 	struct credential_settings credentials[] = {{.region = "eu-west-3"}, {.region = "us-west-2"}};
 	const struct provider_settings provider = {
 		.kind = provider_kind_find("bedrock"), .credential_count = 2, .credentials = credentials};
 
-	(void)state;
 	expect_url(&provider, "https://bedrock-runtime.eu-west-3.amazonaws.com");
 	credentials[0].region = "cn-northwest-1";
 	expect_url(&provider, "https://bedrock-runtime.cn-northwest-1.amazonaws.com.cn");
@@ -113,7 +109,7 @@ static void url_has_the_first_credentials_region(void **state)
 	expect_url(&provider, "https://bedrock-runtime.eusc-de-east-1.amazonaws.eu");
 }
 
-static void vertex_has_a_host_for_each_location(void **state)
+static void vertex_has_a_host_for_each_location(void **)
 {
 	static const struct {
 		char *location, *url, *base_path, *path;
@@ -125,8 +121,7 @@ static void vertex_has_a_host_for_each_location(void **state)
 		{"us-east5", "https://us-east5-aiplatform.googleapis.com", "", "/v1/projects/p/locations/us-east5"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(table); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		const struct provider_settings provider = {
 			.kind = provider_kind_find("vertex"), .project = "p", .location = table[i].location};
 		char memory[256];
@@ -139,7 +134,7 @@ static void vertex_has_a_host_for_each_location(void **state)
 	}
 }
 
-static void list_paths(void **state)
+static void list_paths(void **)
 {
 	static const struct {
 		char *kind, *prefix, *version, *own_version, *path;
@@ -153,8 +148,7 @@ static void list_paths(void **state)
 		{"azure", "/openai/v1", NULL, NULL, "/openai/v1/models"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(table); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		const struct provider_settings provider = {.kind = provider_kind_find(table[i].kind),
 			.path_prefix = table[i].prefix,
 			.api_version = table[i].version};
@@ -167,7 +161,7 @@ static void list_paths(void **state)
 	}
 }
 
-static void perplexity_has_embeddings_under_v1(void **state)
+static void perplexity_has_embeddings_under_v1(void **)
 {
 	static const struct {
 		char *prefix;
@@ -179,8 +173,7 @@ static void perplexity_has_embeddings_under_v1(void **state)
 		{"/proxy/v1", API_EMBEDDINGS, "POST /proxy/v1/embeddings HTTP/1.1"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(table); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		const struct provider_settings provider = {
 			.kind = provider_kind_find("perplexity"), .host = "h", .path_prefix = table[i].prefix};
 		const struct upstream_request request = {

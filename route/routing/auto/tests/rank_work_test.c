@@ -29,12 +29,11 @@ static unsigned long work_among(unsigned count, unsigned stride, enum route_prio
 	return functions_entered;
 }
 
-static void work_is_linear(void **state)
+static void work_is_linear(void **)
 {
 	static const unsigned strides[] = {1, MANY - 1, 1597};
 	static const enum route_priority priorities[] = {PRIORITY_COST, PRIORITY_LATENCY, PRIORITY_QUALITY};
 
-	(void)state;
 	for (unsigned s = 0; s < 3; s++)
 		for (unsigned p = 0; p < 3; p++)
 			assert_in_range(work_among(MANY, strides[s], priorities[p]), MANY,

@@ -5,6 +5,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <cmocka.h>
 
 enum { DOCUMENT_BYTES_MAX = 512, FILES_MAX = 2 };
@@ -27,7 +28,7 @@ static struct references find(const char *text, bool is_chat)
 	return found;
 }
 
-static void a_file_is_found_wherever_it_stands(void **state)
+static void a_file_is_found_wherever_it_stands(void **)
 {
 	static const char *const requests[] = {"{'instructions':[{'role':'user','content':[{'file_id':'file-1'}]}]}",
 		"{'image':{'file_id':'file-1'}}", "{'images':['file-1']}", "{'mask[file_id]':'file-1'}",
@@ -36,7 +37,6 @@ static void a_file_is_found_wherever_it_stands(void **state)
 		"{'prompt':{'variables':{'metadata':{'type':'input_file','file_id':'file-1'}}}}",
 		"{'response':{'input':[{'content':[{'file_id':'file-1'}]}]}}", NULL};
 
-	(void)state;
 	for (const char *const *request = requests; *request; request++) {
 		struct references found = find(*request, false);
 
@@ -45,7 +45,7 @@ static void a_file_is_found_wherever_it_stands(void **state)
 	}
 }
 
-static void other_references_are_named_by_their_field(void **state)
+static void other_references_are_named_by_their_field(void **)
 {
 	static const char *const rows[][2] = {{"{'input':[{'image_url':{'url':'gs://b/a'}}]}", "image_url"},
 		{"{'image_url[url]':'s3://b/a'}", "image_url"}, {"{'documents':[{'image':'gs://b/a'}]}", "image"},
@@ -59,13 +59,12 @@ static void other_references_are_named_by_their_field(void **state)
 		{"{'instructions':[{'id':'msg_1'}]}", "item_reference"},
 		{"{'messages':[{'audio':{'id':'a'}}]}", "audio"}};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+	for (size_t i = 0; i < countof(rows); i++)
 		if (!slice_equal(find(rows[i][0], true).other_field, slice_of_string(rows[i][1])))
 			fail_msg("%s", rows[i][0]);
 }
 
-static void a_mention_is_no_reference(void **state)
+static void a_mention_is_no_reference(void **)
 {
 	static const char *const requests[] = {"{'prompt':'gs://b/a','input':['gs://b/a','file-1']}",
 		"{'metadata':{'file_id':'file-1'},'metadata[file_id]':'file-1'}",
@@ -83,7 +82,6 @@ static void a_mention_is_no_reference(void **state)
 		"{'item':{'content':[{'type':'input_audio','audio':'AAAA'}]},'image':'data:image/png;base64,AAAA'}",
 		"{'':1,'[':'a',']':'a','[]':'a'}", NULL};
 
-	(void)state;
 	for (const char *const *request = requests; *request; request++) {
 		struct references found = find(*request, true);
 
@@ -92,27 +90,24 @@ static void a_mention_is_no_reference(void **state)
 	}
 }
 
-static void the_conversation_and_the_items_of_a_session_are_its_own(void **state)
+static void the_conversation_and_the_items_of_a_session_are_its_own(void **)
 {
 	const char *event = "{'response':{'conversation':'none','input':[{'type':'item_reference','id':'item_1'}]}}";
 
-	(void)state;
 	assert_null(find(event, false).other_field.data);
 	assert_non_null(find(event, true).other_field.data);
 }
 
-static void files_are_counted_behind_other_references_and_beyond_the_room(void **state)
+static void files_are_counted_behind_other_references_and_beyond_the_room(void **)
 {
 	struct references found = find("{'container':'c','file_ids':['a','b','c']}", true);
 
-	(void)state;
 	assert_int_equal(found.file_count, 3);
 	assert_true(slice_equal(found.other_field, SLICE("container")) && slice_equal(files[1], SLICE("b")));
 }
 
-static void a_field_of_a_form_is_judged_by_itself(void **state)
+static void a_field_of_a_form_is_judged_by_itself(void **)
 {
-	(void)state;
 	assert_true(references_in_field(SLICE("mask[file_id]"), SLICE("a")));
 	assert_true(references_in_field(SLICE("url"), SLICE("gs://b/a")));
 	assert_false(references_in_field(SLICE("url"), SLICE("https://a.invalid/a")));

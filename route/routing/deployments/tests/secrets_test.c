@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <cmocka.h>
 
 static struct credential_settings credentials[] = {
@@ -16,8 +17,7 @@ static struct credential_settings credentials[] = {
 	{.api_key = (char[]){"this-connection"}, .workspace = "ours"},
 	{.api_key = (char[]){"that-connection"}, .workspace = "theirs"},
 };
-static const struct provider_settings provider = {
-	.credential_count = sizeof(credentials) / sizeof(credentials[0]), .credentials = credentials};
+static const struct provider_settings provider = {.credential_count = countof(credentials), .credentials = credentials};
 static const struct secrets secrets = {.provider = &provider, .used = &credentials[5]};
 
 typedef struct slice remover(const struct secrets *secrets, struct slice text, struct arena *arena);
@@ -37,9 +37,8 @@ static void expect(remover *remove_secrets, const char *said, const char *shown)
 	arena_pool_fini(&pool);
 }
 
-static void texts(void **state)
+static void texts(void **)
 {
-	(void)state;
 	expect(secrets_remove, "Bearer sk-a/b+c\"d== is bad", "Bearer [redacted] is bad");
 	expect(secrets_remove, "sk-a/b+c\"d==longer", "[redacted]");
 	expect(secrets_remove, "?key=sk-a%2Fb%2bc%22d%3D%3D&", "?key=[redacted]&");
@@ -51,9 +50,8 @@ static void texts(void **state)
 	expect(secrets_remove, "this-connection that-connection", "[redacted] that-connection");
 }
 
-static void json(void **state)
+static void json(void **)
 {
-	(void)state;
 	expect(secrets_remove_from_json, "{\"m\":\"\\u0073k-a\\/b\\u002Bc\\\"d==\\n\"}", "{\"m\":\"[redacted]\\n\"}");
 	expect(secrets_remove_from_json, "\"[\\\"sk-a\\\\/b+c\\\\\\\"d==\\\"]\"", "\"[\\\"[redacted]\\\"]\"");
 	expect(secrets_remove_from_json, "{\"12345678\":\r\n[12345678,\"\",\"\\\\\"]}",

@@ -19,11 +19,10 @@ static void make_short_calls(unsigned count)
 		sticky_remember(&table, rand_u64(&generator), UINT32_MAX);
 }
 
-static void short_calls_take_no_conversations_credential(void **state)
+static void short_calls_take_no_conversations_credential(void **)
 {
 	uint64_t conversations[CONVERSATIONS];
 
-	(void)state;
 	for (uint32_t i = 0; i < CONVERSATIONS; i++) {
 		conversations[i] = rand_u64(&generator);
 		assert_int_equal(sticky_recall(&table, conversations[i]), 0);
@@ -37,11 +36,10 @@ static void short_calls_take_no_conversations_credential(void **state)
 		assert_int_equal(sticky_recall(&table, conversations[i]), 2 + i);
 }
 
-static void ended_conversations_give_way_to_one_that_goes_on(void **state)
+static void ended_conversations_give_way_to_one_that_goes_on(void **)
 {
 	const uint64_t lasting = rand_u64(&generator);
 
-	(void)state;
 	for (uint32_t i = 1; i < 100; i++) {
 		const uint64_t of_same_set = lasting + ((uint64_t)i << 32);
 

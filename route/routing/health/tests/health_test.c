@@ -30,11 +30,10 @@ struct world {
 	uint64_t published_ns;
 };
 
-static void publish(void *context, const char *upstream, enum health_fact fact, uint64_t for_ns, struct shard *from)
+static void publish(void *context, const char *upstream, enum health_fact fact, uint64_t for_ns, struct shard *)
 {
 	struct world *w = context;
 
-	(void)from;
 	assert_int_equal(fact, HEALTH_FACT_OPEN);
 	w->published = upstream;
 	w->published_ns = for_ns;

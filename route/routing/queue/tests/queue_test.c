@@ -27,9 +27,8 @@ static void give_turn(struct queue_ticket *ticket, unsigned entry)
 	turns[turn_count++] = ticket;
 }
 
-static int open_queue(void **state)
+static int open_queue(void **)
 {
-	(void)state;
 	queue = calloc(1, sizeof(*queue));
 	tickets = calloc(TICKETS_MAX, sizeof(*tickets));
 	ticket_count = turn_count = 0;
@@ -38,9 +37,8 @@ static int open_queue(void **state)
 	return 0;
 }
 
-static int close_queue(void **state)
+static int close_queue(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < ticket_count; i++) {
 		turn_count = 0;
 		queue_leave(queue, &tickets[i], 0, 0);

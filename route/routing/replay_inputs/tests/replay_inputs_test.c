@@ -10,13 +10,12 @@
 
 static struct replay_inputs noted, loaded;
 
-static void keeps_its_coding(void **state)
+static void keeps_its_coding(void **)
 {
 	const struct input_load first = {.deployment = 5, .latency_ns = 300}, second = {.deployment = 7, .age_ns = 1};
 	struct input_load found = {.deployment = 7, .latency_ns = 9, .in_flight = 9}, absent = {.deployment = 6};
 	const struct slice bytes = SLICE("\x55\x05\xac\x02\x02\x75\x07\x00\x01");
 
-	(void)state;
 	inputs_begin(&noted);
 	INPUTS_NOTE(&noted, INPUT_LOAD, &first);
 	inputs_mark(&noted, INPUT_RANKED);
@@ -46,28 +45,25 @@ static void note_large_plan(size_t arena_bytes)
 	assert_null(arena_split_temporary(&arena).blocks); /* a long stream frees that part */
 }
 
-static int free_arena(void **state)
+static int free_arena(void **)
 {
-	(void)state;
 	arena_fini(&arena);
 	arena_pool_fini(&pool);
 	return 0;
 }
 
-static void without_memory_they_overflow(void **state)
+static void without_memory_they_overflow(void **)
 {
-	(void)state;
 	note_large_plan(0);
 	assert_in_range(noted.size, INPUTS_FIRST_BYTES / 2, INPUTS_FIRST_BYTES);
 	assert_true(inputs_load(&loaded, slice_of(noted.bytes, noted.size)));
 	assert_true(loaded.assumed);
 }
 
-static void a_large_plan_leaves_room_for_the_charge(void **state)
+static void a_large_plan_leaves_room_for_the_charge(void **)
 {
 	struct input_charge charge, found;
 
-	(void)state;
 	memset(&charge, 0xff, sizeof(charge));
 	note_large_plan(ARENA_BLOCK_BYTES);
 	for (unsigned i = 0; i < 100; i++)
@@ -79,11 +75,10 @@ static void a_large_plan_leaves_room_for_the_charge(void **state)
 	assert_true(INPUTS_FIND(&loaded, INPUT_LATENCY, &(struct input_latency){.deployment = 1}));
 }
 
-static void refuses_what_no_call_wrote(void **state)
+static void refuses_what_no_call_wrote(void **)
 {
 	static const char zeros[RECEIPT_FACTS_BYTES_MAX + 1], many[200] = "\x80\x10";
 
-	(void)state;
 	assert_true(inputs_load(&loaded, SLICE("")));
 	assert_false(inputs_load(&loaded, SLICE_NONE));
 	assert_false(inputs_load(&loaded, slice_of(zeros, sizeof(zeros))));

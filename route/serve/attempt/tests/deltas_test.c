@@ -83,9 +83,9 @@ static void draw_text(struct text *event)
 	static const char *const wrong[] = {"\\x", "\xff", "\t", "\",\"error\":\"it broke", "\""};
 
 	for (uint64_t left = 1 + rand_below(&dice, 2); left; left--)
-		text_string(event, usual[rand_below(&dice, COUNT(usual))]);
+		text_string(event, usual[rand_below(&dice, countof(usual))]);
 	if (rand_below(&dice, 300) == 0)
-		text_string(event, wrong[rand_below(&dice, COUNT(wrong))]);
+		text_string(event, wrong[rand_below(&dice, countof(wrong))]);
 }
 
 static void add_event(const char *template)
@@ -146,22 +146,20 @@ static void draw_stream(const struct provider *provider)
 	}
 	if (rand_below(&dice, 4) == 0) /* it breaks off */
 		return;
-	for (size_t i = 0; i < COUNT(provider->closing) && provider->closing[i]; i++)
+	for (size_t i = 0; i < countof(provider->closing) && provider->closing[i]; i++)
 		add_event(provider->closing[i]);
 }
 
 /* ---- hearing it ---- */
 
-static bool on_commit(struct attempt *attempt)
+static bool on_commit(struct attempt *)
 {
-	(void)attempt;
 	text_literal(&heard, "<commit>");
 	return true;
 }
 
-static void on_bytes(struct attempt *attempt, struct slice bytes)
+static void on_bytes(struct attempt *, struct slice bytes)
 {
-	(void)attempt;
 	text_add(&heard, bytes);
 	text_add(&sent, bytes);
 }

@@ -27,20 +27,18 @@ static int64_t cost_nusd(enum api api, const struct price_settings *price, struc
 	return cost.total_nusd;
 }
 
-static void the_api_tells_the_medium(void **state)
+static void the_api_tells_the_medium(void **)
 {
-	(void)state;
 	assert_int_equal(cost_nusd(API_TRANSCRIPTIONS, &with_media, sums), 210);
 	assert_int_equal(cost_nusd(API_SPEECH, &with_media, sums), 130);
 	assert_int_equal(cost_nusd(API_IMAGES, &with_media, sums), 140);
 	assert_int_equal(cost_nusd(API_IMAGES, &with_media, (struct usage){0}), 1 + 4 * 1056);
 }
 
-static void a_breakdown_and_a_plain_price_hold(void **state)
+static void a_breakdown_and_a_plain_price_hold(void **)
 {
 	struct usage detailed = sums;
 
-	(void)state;
 	detailed.image.completion_tokens = 5;
 	assert_int_equal(cost_nusd(API_IMAGES, &with_media, detailed), 125);
 	assert_int_equal(cost_nusd(API_SPEECH, &text_only, sums), 110);

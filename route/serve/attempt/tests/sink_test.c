@@ -223,7 +223,7 @@ static void stream_up_to(size_t row, size_t bytes)
 
 SPEC(a_stream_split_at_any_byte_is_the_same)
 {
-	for (size_t row = 0; row < COUNT(streams); row++) {
+	for (size_t row = 0; row < countof(streams); row++) {
 		char whole[CAPTURE_BYTES];
 
 		read_payload(streams[row].path, CHAT_WITH("any", ",\"stream\":true,\"max_tokens\":50"));
@@ -244,7 +244,7 @@ SPEC(a_stream_split_at_any_byte_is_the_same)
 
 SPEC(a_stream_broken_at_any_byte_fails)
 {
-	for (size_t row = 0; row < COUNT(streams); row++) {
+	for (size_t row = 0; row < countof(streams); row++) {
 		read_payload(streams[row].path, CHAT_WITH("any", ",\"stream\":true,\"max_tokens\":50"));
 		for (size_t at = 1; streams[row].events[at]; at++) {
 			stream_up_to(row, at);
@@ -341,7 +341,7 @@ SPEC(a_status_decides_the_kind_and_whose_fault_it_is)
 		{503, FAILURE_OVERLOADED, true}, {504, FAILURE_STATUS_TIMEOUT, true},
 		{429, FAILURE_RATE_LIMITED, false}, {401, FAILURE_CREDENTIAL, false}};
 
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		start_chat("solo", STREAM("solo"));
 		provider_answers(0, rows[i].status, PROVIDER_ERROR);
 		assert_failed_unseen(rows[i].kind);

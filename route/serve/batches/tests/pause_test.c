@@ -22,11 +22,10 @@ static unsigned count_questions(struct job *job, uint64_t now_ns, uint64_t span_
 	return count;
 }
 
-static void a_day_takes_few_questions_until_there_is_news(void **state)
+static void a_day_takes_few_questions_until_there_is_news(void **)
 {
 	struct job job = {.news_ns = 0};
 
-	(void)state;
 	assert_in_range(count_questions(&job, 0, NS_PER_DAY), 288, 320);
 	job.news_ns = NS_PER_DAY;
 	assert_int_equal(count_questions(&job, NS_PER_DAY, 8 * POLL_NS), 8);

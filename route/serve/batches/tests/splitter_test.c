@@ -50,35 +50,32 @@ static void check(next_item *next, const char *input, const char *expected)
 	}
 }
 
-static void test_lines(void **state)
+static void test_lines(void **)
 {
-	(void)state;
 	check(splitter_next_line, "", "");
 	check(splitter_next_line, "one\n", "one|");
 	check(splitter_next_line, "one\r\n\ntwo\rthree", "one||two\rthree|");
 }
 
-static void test_requests(void **state)
+static void test_requests(void **)
 {
-	(void)state;
 	check(splitter_next_request, "{\"requests\":[{}]}", "{}|");
 	check(splitter_next_request, " {\n\"requests\" : [ {\"a\": [{}]} ,\n{\"}\\\"]\\\\\":1}\t] }\n",
 		"{\"a\": [{}]}|{\"}\\\"]\\\\\":1}|");
 }
 
-static void test_what_is_no_list_of_requests(void **state)
+static void test_what_is_no_list_of_requests(void **)
 {
 	static const char *const inputs[] = {"", "[]", "{\"request\":[{}]}", "{\"requests\":[]}", "{\"requests\":[1]}",
 		"{\"requests\":[{},]}", "{\"requests\":[{}{}]}", "{\"requests\":[{}]", "{\"requests\":[{}]}{",
 		"{\"requests\":[{}],\"requests\":[{}]}", "{\"requests\":[{\"a\":\"}]}", "{\"req uests\":[{}]}",
 		"{\" requests\":[{}]}", "{\"requests \":[{}]}", NULL};
 
-	(void)state;
 	for (const char *const *input = inputs; *input; input++)
 		check(splitter_next_request, *input, NULL);
 }
 
-static void test_a_long_line_is_moved_only_while_it_is_short(void **state)
+static void test_a_long_line_is_moved_only_while_it_is_short(void **)
 {
 	static const char piece[64 * 1024];
 	struct splitter splitter = {.item_bytes_max = 16 << 20};
@@ -86,7 +83,6 @@ static void test_a_long_line_is_moved_only_while_it_is_short(void **state)
 	struct arena arena;
 	struct slice line;
 
-	(void)state;
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, 128 << 20);
 	while (splitter.text.size <= splitter.item_bytes_max) {

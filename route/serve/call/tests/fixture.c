@@ -89,9 +89,8 @@ uint64_t clock_boot_ns(void)
 	return world.now_ns;
 }
 
-uint64_t ring_queue_ns(struct ring *ring, uint64_t now_ns)
+uint64_t ring_queue_ns(struct ring *, uint64_t)
 {
-	(void)ring, (void)now_ns;
 	return 0;
 }
 
@@ -101,10 +100,8 @@ uint64_t clock_wall_ns(void)
 }
 
 /* The real one would link the HTTP client. */
-struct http_origin *shard_snapshot_regional_origin(
-	struct shard_origin *first, const struct credential_settings *credential)
+struct http_origin *shard_snapshot_regional_origin(struct shard_origin *first, const struct credential_settings *)
 {
-	(void)credential;
 	return first->origin;
 }
 
@@ -114,15 +111,12 @@ void shard_snapshot_give(struct shard_snapshot *snapshot)
 	snapshot->users--;
 }
 
-static void ignore_budgets(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
-	const struct budget_refusal *refusal)
+static void ignore_budgets(struct limit_shard *, const struct limit_subject *, uint32_t, const struct budget_refusal *)
 {
-	(void)owner, (void)subject, (void)day, (void)refusal;
 }
 
-static void *hold_table(struct limit_shard *own)
+static void *hold_table(struct limit_shard *)
 {
-	(void)own;
 	return shard_snapshot_borrow(&world.snapshot);
 }
 
@@ -131,9 +125,8 @@ static void release_table(void *hold)
 	shard_snapshot_give(hold);
 }
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
+static void complain(void *, unsigned line, unsigned column, const char *message)
 {
-	(void)context;
 	fail_msg("settings %u:%u: %s", line, column, message);
 }
 
@@ -288,9 +281,8 @@ void fixture_settle(void)
 		assert_int_equal(metric_get(&view->first_uses[i]->of->health.states[OWN].in_flight), 0);
 }
 
-int fixture_close(void **state)
+int fixture_close(void **)
 {
-	(void)state;
 	fixture_settle();
 	json_parser_close(calls.worker.json);
 	if (fixture_kind.close)

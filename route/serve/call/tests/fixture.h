@@ -13,11 +13,10 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <cmocka.h>
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* A test runs under the settings in fixture.c; TEST_WITH adds top-level YAML to them. */
 #define TEST_WITH(test, yaml) cmocka_unit_test_prestate_setup_teardown(test, fixture_open, fixture_close, yaml)

@@ -36,9 +36,8 @@ static struct model {
 	struct outcome outcome; /* of the last run */
 } shard;
 
-static int start(void **state)
+static int start(void **)
 {
-	(void)state;
 	shard = (struct model){.now_ns = NS_PER_S, .arrival_ns = NS_PER_S};
 	rand_seed(&shard.rand, SEED);
 	return 0;
@@ -79,25 +78,22 @@ static const struct outcome *run(struct load load)
 	return &shard.outcome;
 }
 
-static void a_shard_just_below_its_capacity_refuses_nothing(void **state)
+static void a_shard_just_below_its_capacity_refuses_nothing(void **)
 {
-	(void)state;
 	assert_int_equal(run((struct load){.seconds = 60, CAPACITY * 98 / 100})->refused, 0);
 }
 
-static void a_burst_is_served_late(void **state)
+static void a_burst_is_served_late(void **)
 {
-	(void)state;
 	shard.arrival_ns -= NS_PER_S / 4; /* 400 calls wait already */
 	assert_int_equal(run((struct load){.seconds = 5, CAPACITY * 70 / 100})->refused, 0);
 }
 
-static void a_shard_that_loses_its_processor_refuses_nothing(void **state)
+static void a_shard_that_loses_its_processor_refuses_nothing(void **)
 {
 	const struct load once = {20, CAPACITY / 2, .pause_every_ns = 3 * NS_PER_S, .pause_ns = 400 * NS_PER_MS};
 	const struct load often = {20, CAPACITY / 40, .pause_every_ns = 3 * NS_PER_MS, .pause_ns = LATE_NS / 2};
 
-	(void)state;
 	assert_int_equal(run(once)->refused, 0);
 	assert_int_equal(run(often)->refused, 0);
 }
@@ -113,34 +109,30 @@ static const struct outcome *run_at_three_times(unsigned others_per_s, unsigned 
 	return outcome;
 }
 
-static void one_key_gets_most_of_the_capacity_and_prompt_refusals(void **state)
+static void one_key_gets_most_of_the_capacity_and_prompt_refusals(void **)
 {
 	const struct outcome *outcome = run_at_three_times(0, 0);
 
-	(void)state;
 	assert_int_equal(outcome->refused_late, 0);
 }
 
-static void a_flooding_key_leaves_modest_keys_their_calls(void **state)
+static void a_flooding_key_leaves_modest_keys_their_calls(void **)
 {
 	const struct outcome *outcome = run_at_three_times(CAPACITY / 2, 20);
 
-	(void)state;
 	for (unsigned key = 1; key <= 20; key++)
 		assert_in_range(outcome->served[key], outcome->sent[key] * 0.99, outcome->sent[key]);
 	assert_in_range(outcome->refused_late, 0, outcome->refused / 100);
 }
 
-static void the_queue_stays_short_when_all_keys_are_alike(void **state)
+static void the_queue_stays_short_when_all_keys_are_alike(void **)
 {
-	(void)state;
 	run_at_three_times(3 * CAPACITY, KEYS_MAX - 1);
 	assert_true(shard.arrival_ns + 5 * LATE_NS > shard.now_ns);
 }
 
-static void shedding_ends_with_the_overload(void **state)
+static void shedding_ends_with_the_overload(void **)
 {
-	(void)state;
 	run_at_three_times(0, 0);
 	run((struct load){.seconds = 2, CAPACITY * 90 / 100});
 	assert_false(shard.overload.shedding);
@@ -149,11 +141,10 @@ static void shedding_ends_with_the_overload(void **state)
 	assert_int_equal(run((struct load){.seconds = 2, CAPACITY * 98 / 100})->refused, 0);
 }
 
-static void bursts_that_leave_the_shard_idle_end_the_shedding(void **state)
+static void bursts_that_leave_the_shard_idle_end_the_shedding(void **)
 {
 	const struct load burst = {.flood_per_s = CAPACITY};
 
-	(void)state;
 	run_at_three_times(0, 0);
 	for (unsigned i = 0; i < 40; i++) {
 		uint64_t burst_ns = shard.now_ns += 40 * NS_PER_MS;
@@ -166,22 +157,20 @@ static void bursts_that_leave_the_shard_idle_end_the_shedding(void **state)
 	assert_false(shard.overload.shedding);
 }
 
-static void a_large_late_delay_ends_the_refusals_at_once(void **state)
+static void a_large_late_delay_ends_the_refusals_at_once(void **)
 {
 	struct overload_arrival arrival = {.offloaded = 1000, .key_id = "vk_0"};
 
-	(void)state;
 	run_at_three_times(0, 0);
 	arrival.now_ns = shard.now_ns;
 	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
 	assert_true(overload_admits(&shard.overload, &arrival, 3600 * NS_PER_S));
 }
 
-static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
+static void a_long_queue_of_offloaded_jobs_is_an_overload(void **)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 300, .key_id = "vk_0"};
 
-	(void)state;
 	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 5 * NS_PER_S)
 		arrival.now_ns += NS_PER_MS;
 	assert_in_range(arrival.now_ns, 2 * NS_PER_S, 2 * NS_PER_S + 10 * NS_PER_MS);
@@ -190,11 +179,10 @@ static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 }
 
 /* Otherwise the queue stays at the bound on bodies, which refuses all keys of a workspace alike. */
-static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **state)
+static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 100, .key_id = "vk_0"};
 
-	(void)state;
 	for (; arrival.now_ns < 3 * NS_PER_S; arrival.now_ns += NS_PER_MS)
 		assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
 	arrival.crowded = true;
@@ -213,20 +201,18 @@ static void a_shorter_queue_is_an_overload_if_a_workspace_is_crowded(void **stat
 	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
-static void a_few_calls_of_a_crowded_workspace_are_no_flood(void **state)
+static void a_few_calls_of_a_crowded_workspace_are_no_flood(void **)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 100, .key_id = "vk_0", .crowded = true};
 
-	(void)state;
 	for (; arrival.now_ns < 5 * NS_PER_S; arrival.now_ns += 10 * NS_PER_MS)
 		assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
-static void a_key_that_overtakes_postponed_work_is_modest(void **state)
+static void a_key_that_overtakes_postponed_work_is_modest(void **)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .queue_ns = 2 * LATE_NS, .key_id = "vk_0"};
 
-	(void)state;
 	while (overload_admits(&shard.overload, &arrival, LATE_NS))
 		arrival.now_ns += NS_PER_MS;
 	arrival.overtakes = true;
@@ -236,12 +222,11 @@ static void a_key_that_overtakes_postponed_work_is_modest(void **state)
 }
 
 /* Twenty keys ask for a call each, and the held flood for only ten. */
-static void a_held_key_stays_heavy_and_the_others_modest(void **state)
+static void a_held_key_stays_heavy_and_the_others_modest(void **)
 {
 	char id[16];
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .key_id = id};
 
-	(void)state;
 	shard.overload = (struct overload){.shedding = true, .period_end_ns = UINT64_MAX};
 	for (unsigned call = 0; call < 300; call++) {
 		arrival.held = call % 30 < 10;

@@ -58,9 +58,8 @@ static void fill_receipt(struct call *call)
 	call->receipt.provider = SLICE("toolbox");
 }
 
-static void on_body_piece(struct request *request, struct slice piece)
+static void on_body_piece(struct request *request, struct slice)
 {
-	(void)piece;
 	struct call *call = request_handler(request, HANDLER_CALL);
 
 	if (call_is_open(call))

@@ -47,9 +47,8 @@ void http_begin(struct http_request *request, unsigned status, struct slice head
 	capture(client.headers, headers);
 }
 
-void http_begin_sized(struct http_request *request, unsigned status, struct slice headers, uint64_t length)
+void http_begin_sized(struct http_request *request, unsigned status, struct slice headers, uint64_t)
 {
-	(void)length;
 	http_begin(request, status, headers);
 }
 
@@ -126,15 +125,13 @@ void http_pause_body(struct http_request *request)
 	client.paused = true;
 }
 
-bool http_answered(const struct http_request *request)
+bool http_answered(const struct http_request *)
 {
-	(void)request;
 	return client.status != 0;
 }
 
-void http_refuse_body(struct http_request *request)
+void http_refuse_body(struct http_request *)
 {
-	(void)request;
 	fail_msg("no body waits for memory here");
 }
 
@@ -149,9 +146,8 @@ void http_resume_body(struct http_request *request)
 	client.paused = false;
 }
 
-struct slice http_client_certificate(const struct http_request *request)
+struct slice http_client_certificate(const struct http_request *)
 {
-	(void)request;
 	return SLICE_NONE;
 }
 
@@ -170,11 +166,10 @@ static struct upstream_twin *upstream_of(const struct http_call *call)
 	return &upstreams[i];
 }
 
-void http_call_start(struct http_client *http_client, struct http_call *call)
+void http_call_start(struct http_client *, struct http_call *call)
 {
 	struct upstream_twin *upstream = &upstreams[upstream_count];
 
-	(void)http_client;
 	if (call == aimed_at_hook) {
 		assert_null(open_question);
 		open_question = call;
@@ -224,27 +219,23 @@ void http_call_push(struct http_call *call)
 
 /* The fixture has providers and hooks, but no backends of projects. */
 enum upstream_problem backend_address_open(
-	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
+	struct backend_address *, struct shard_snapshot *, const struct backend *backend)
 {
-	(void)address, (void)snapshot;
 	assert_null(backend->health);
 	return UPSTREAM_READY;
 }
 
-void backend_give_host(const struct backend *backend, const struct shard *shard)
+void backend_give_host(const struct backend *, const struct shard *)
 {
-	(void)backend, (void)shard;
 }
 
-bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)
+bool backend_address_is_coming(const struct backend_address *, uint64_t)
 {
-	(void)address, (void)now_ns;
 	return false;
 }
 
-enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call)
+enum upstream_problem backend_address_aim(struct backend_address *, struct http_call *call)
 {
-	(void)address;
 	aimed_at_hook = call;
 	return UPSTREAM_READY;
 }
@@ -334,29 +325,25 @@ void provider_streams(unsigned upstream, const char *events)
 
 /* ---- the store ---- */
 
-bool store_writable(const struct store *store)
+bool store_writable(const struct store *)
 {
-	(void)store;
 	return !storage.unwritable;
 }
 
-struct interims *store_interims(const struct store *store, const struct shard *shard)
+struct interims *store_interims(const struct store *, const struct shard *)
 {
-	(void)store, (void)shard;
 	return storage.interims;
 }
 
-enum interims_left store_interims_left(const struct store *store)
+enum interims_left store_interims_left(const struct store *)
 {
-	(void)store;
 	return INTERIMS_NONE;
 }
 
-int store_append(struct store *store, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket)
+int store_append(struct store *, struct shard *, const struct receipt *receipt, struct store_ticket *ticket)
 {
 	struct text json = text_over(storage.receipt_json, CAPTURE_BYTES);
 
-	(void)store, (void)shard;
 	if (storage.unwritable)
 		return -EAGAIN;
 	storage.receipt_count++;
@@ -377,21 +364,18 @@ void storage_syncs(int error)
 	ticket->done(ticket, error);
 }
 
-uint64_t store_oldest_start_ns(const struct store *store)
+uint64_t store_oldest_start_ns(const struct store *)
 {
-	(void)store;
 	return 0;
 }
 
-bool store_is_retired(const struct store *store)
+bool store_is_retired(const struct store *)
 {
-	(void)store;
 	return false;
 }
 
-void store_trust_time(struct store *store, uint64_t wall_ns)
+void store_trust_time(struct store *, uint64_t)
 {
-	(void)store, (void)wall_ns;
 }
 
 bool store_keeps_content(const struct store *store)
@@ -399,27 +383,23 @@ bool store_keeps_content(const struct store *store)
 	return store_writable(store);
 }
 
-uint64_t store_disk_reserve_bytes(const struct store *store)
+uint64_t store_disk_reserve_bytes(const struct store *)
 {
-	(void)store;
 	return 256 << 20;
 }
 
-uint64_t store_default_kept_bytes(const struct store *store, size_t workspace_count)
+uint64_t store_default_kept_bytes(const struct store *, size_t)
 {
-	(void)store, (void)workspace_count;
 	return 1 << 30;
 }
 
-bool store_lacks_cached(const struct store *store, struct slice id)
+bool store_lacks_cached(const struct store *, struct slice)
 {
-	(void)store, (void)id;
 	return storage.lacks_cached;
 }
 
-void store_sealed_start(struct store *store, struct store_sealed *sealed)
+void store_sealed_start(struct store *, struct store_sealed *sealed)
 {
-	(void)store;
 	assert_null(storage.sealed);
 	storage.sealed = sealed;
 }
@@ -468,26 +448,22 @@ void storage_replies(int error)
 	sealed->done(sealed);
 }
 
-void records_work_start(struct store *store, struct records_work *work)
+void records_work_start(struct store *, struct records_work *work)
 {
-	(void)store;
 	assert_null(storage.work);
 	storage.work = work;
 }
 
 /* It has no record. */
-int records_get(const struct store *store, enum record_table table, struct slice id, char **value, size_t *size)
+int records_get(const struct store *, enum record_table, struct slice, char **value, size_t *size)
 {
-	(void)store, (void)table, (void)id;
 	*value = NULL;
 	*size = 0;
 	return -ENOENT;
 }
 
-int records_read(const struct store *store, enum record_table table, struct slice from, bool backwards,
-	records_tell *tell, void *context)
+int records_read(const struct store *, enum record_table, struct slice, bool, records_tell *, void *)
 {
-	(void)store, (void)table, (void)from, (void)backwards, (void)tell, (void)context;
 	return 0;
 }
 
@@ -568,8 +544,7 @@ bool hook_replies(const char *json)
 	return true;
 }
 
-struct store_counts store_counts(const struct store *store)
+struct store_counts store_counts(const struct store *)
 {
-	(void)store;
 	return (struct store_counts){0};
 }

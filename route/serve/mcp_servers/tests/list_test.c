@@ -3,9 +3,10 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <cmocka.h>
 
-static void a_template_matches_what_it_can_expand_to(void **state)
+static void a_template_matches_what_it_can_expand_to(void **)
 {
 	static const struct {
 		const char *template, *uri;
@@ -28,8 +29,7 @@ static void a_template_matches_what_it_can_expand_to(void **state)
 		{"a://{}{", "a://x", true},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		struct mcp_entry entry = {.name_bytes = (uint32_t)strlen(rows[i].template)};
 		char bytes[64];
 		const struct mcp_list list = {.count = 1, .entries = &entry, .bytes = bytes};
@@ -40,7 +40,7 @@ static void a_template_matches_what_it_can_expand_to(void **state)
 	}
 }
 
-static void a_uri_is_compared_with_only_so_many_expressions(void **state)
+static void a_uri_is_compared_with_only_so_many_expressions(void **)
 {
 	char bytes[] = "b://{x}a://{x}!a://{x}";
 	const struct mcp_entry other = {.name_bytes = 7}, near = {.at = 7, .name_bytes = 8},
@@ -48,7 +48,6 @@ static void a_uri_is_compared_with_only_so_many_expressions(void **state)
 	struct mcp_entry entries[MCP_EXPRESSIONS_MAX + 1];
 	const struct mcp_list list = {.count = MCP_EXPRESSIONS_MAX + 1, .entries = entries, .bytes = bytes};
 
-	(void)state;
 	for (size_t i = 0; i < MCP_EXPRESSIONS_MAX; i++)
 		entries[i] = near;
 	entries[MCP_EXPRESSIONS_MAX] = fitting;

@@ -4,6 +4,8 @@
  */
 #include "route/serve/model/billing/prompt_count.h"
 
+#include <stdcountof.h>
+
 #include "core/seeded_hash.h"
 #include "proto/llm/gemini/client.h"
 #include "route/routing/deployments/secrets.h"
@@ -56,7 +58,7 @@ static const struct dialect *dialect_of(const struct candidate *candidate, const
 /* Returns the provider's route for counting tokens in the candidate's dialect, or NULL. */
 static const struct count_route *route_of(const struct candidate *candidate)
 {
-	for (const struct count_route *route = routes; route < routes + sizeof(routes) / sizeof(routes[0]); route++)
+	for (const struct count_route *route = routes; route < routes + countof(routes); route++)
 		if (route->chat == candidate->dialect->chat && dialect_of(candidate, route)->paths[route->api])
 			return route;
 	return NULL;
@@ -258,9 +260,8 @@ static void on_end(struct upstream_call *upstream)
 	finish(query);
 }
 
-static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *)
 {
-	(void)failure;
 	metric_add(&query_of(upstream)->call->shard->metrics.count_queries_failed, 1);
 	finish(query_of(upstream));
 }

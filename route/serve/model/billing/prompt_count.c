@@ -5,6 +5,8 @@
  */
 #include "route/serve/model/billing/prompt_count.h"
 
+#include <stdcountof.h>
+
 #include "core/seeded_hash.h"
 #include "route/content/memo/stream.h"
 #include "route/serve/model/billing/prompt_guess.h"
@@ -125,7 +127,7 @@ static bool is_unread(struct slice name)
 		SLICE_INIT("max_output_tokens"), SLICE_INIT("stream"), SLICE_INIT("stream_options"),
 		SLICE_INIT("metadata"), SLICE_INIT("client_metadata"), SLICE_INIT("cache_control")};
 
-	return slices_contain(names, sizeof(names) / sizeof(names[0]), name);
+	return slices_contain(names, countof(names), name);
 }
 
 static void add_members(struct naming *naming, json_ref messages)

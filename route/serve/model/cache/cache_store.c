@@ -1,6 +1,8 @@
 /* The step that stores a response and hands it to the call's followers, and what the cache adds to a receipt. */
 #include "route/serve/model/cache/cache.h"
 
+#include <stdcountof.h>
+
 #include "core/kconfig.h"
 #include "route/content/cache/soundness.h"
 #include "route/serve/model/guardrails/guard.h"
@@ -21,7 +23,7 @@ static struct slice share_account(struct model_call *call)
 	if (level == CACHE_LEVELS)
 		return SLICE_NONE;
 	pieces[2] = iovec_of(names[level]);
-	return arena_join_padded(&call->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	return arena_join_padded(&call->request->arena, pieces, countof(pieces));
 }
 
 /* The vault counts whole seconds, so its row lasts one second longer than the entry. */

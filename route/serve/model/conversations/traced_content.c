@@ -1,6 +1,8 @@
 /* With `telemetry.content`, what the workspace stores of a call also becomes the messages of its attempts' spans. */
 #include "route/serve/model/conversations/keep.h"
 
+#include <stdcountof.h>
+
 #include "core/json_write.h"
 #include "proto/json/arena.h"
 
@@ -38,7 +40,7 @@ static void print_texts(struct text *json, const struct chat_part *whole, size_t
 
 static void print_part(struct text *json, const struct chat_part *part, size_t text_bytes_max)
 {
-	if (part->kind >= sizeof(part_heads) / sizeof(part_heads[0]) || !part_heads[part->kind])
+	if (part->kind >= countof(part_heads) || !part_heads[part->kind])
 		return;
 	text_string(json_put(json, NULL), part_heads[part->kind]);
 	if (part->arguments.size <= text_bytes_max && chat_is_object(part->arguments))
@@ -111,7 +113,7 @@ static int read_texts(const struct json_parser *json, struct chat *chat, struct 
 {
 	static const char *const names[] = {"prompt", "input", "query", "choices", "text"};
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (size_t i = 0; i < countof(names); i++) {
 		json_ref list = json_member(json, 0, slice_of_string(names[i]));
 		json_ref item = json_is(json, list, JSON_ARRAY) ? json_first(json, list) : list;
 

@@ -1,4 +1,6 @@
 /* What a model call checks of its request's head, the step that reads its body, and when that body is freed. */
+#include <stdcountof.h>
+
 #include "route/serve/call/guard.h"
 #include "route/serve/model/billing/unfinished.h"
 #include "route/serve/model/intake/intake.h"
@@ -94,7 +96,7 @@ static __attribute__((noinline)) bool rewrite_interaction(struct payload *payloa
 
 	if (!payload_parse(payload, refusal))
 		return false;
-	for (size_t i = 0; i < sizeof(capacities) / sizeof(capacities[0]); i++) {
+	for (size_t i = 0; i < countof(capacities); i++) {
 		struct text body = arena_text(arena, capacities[i] + INTERACTIONS_FRAME_BYTES + sizeof(padding));
 
 		if (interactions_write_request(

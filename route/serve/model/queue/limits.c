@@ -1,6 +1,8 @@
 /* How waiting meets a call's own limits: it waits at them, gives back what they granted, and frees room in them. */
 #include "route/serve/model/queue/queue.h"
 
+#include <stdcountof.h>
+
 #include "route/serve/call/admission.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/capacity.h"
@@ -122,7 +124,7 @@ enum call_step limits_free_room(struct model_call *call, call_step_function *set
 
 	for (unsigned i = 0; i < line_count; i++)
 		owner_tell_freed(call, lines[i]);
-	for (size_t s = 0; s < sizeof(subjects) / sizeof(subjects[0]); s++)
+	for (size_t s = 0; s < countof(subjects); s++)
 		for (unsigned i = 0; subjects[s] && i < subjects[s]->scope_count; i++) {
 			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_CONCURRENCY));
 			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_TPM));

@@ -3,6 +3,7 @@
 #include "route/serve/attempt/media.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 #include <xxhash.h>
 
@@ -243,7 +244,7 @@ void recall_note_prefix(struct model_call *call)
 	if (call->request->id.bytes[6] % PREFIX_ONE_IN || !payload_is_chat(&call->payload))
 		return;
 	hash = input_name(slice_of_string(call->request->key->id));
-	for (size_t i = 0; missing && i < sizeof(parts) / sizeof(parts[0]); i++) {
+	for (size_t i = 0; missing && i < countof(parts); i++) {
 		json_ref part = json_member(json, 0, slice_of_string(parts[i]));
 		struct slice raw = part == JSON_NONE ? SLICE("") : json_raw(json, part);
 

@@ -1,5 +1,7 @@
 #include "route/serve/model/routing/capacity.h"
 
+#include <stdcountof.h>
+
 #include "route/routing/deployments/last_resort.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/routing.h"
@@ -444,7 +446,7 @@ uint64_t capacity_reserved_tokens(const struct model_call *call)
 		&limits->key, limits->uncached ? &limits->uncached->rare.request : NULL, call->limits.credential};
 	uint64_t tokens = 0;
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+	for (size_t i = 0; i < countof(all); i++)
 		if (all[i] && all[i]->admitted)
 			tokens = MAX(tokens, all[i]->ask.tokens);
 	return tokens;

@@ -12,6 +12,7 @@
 
 #include <endian.h>
 #include <math.h>
+#include <stdcountof.h>
 
 static const struct {
 	struct slice name, strategy;
@@ -250,7 +251,7 @@ static bool read_priority(const struct model_call *call, struct input_hints *hin
 
 	if (value == JSON_NONE)
 		return true;
-	for (unsigned i = 0; i < sizeof(priorities) / sizeof(priorities[0]); i++) {
+	for (unsigned i = 0; i < countof(priorities); i++) {
 		if (json_type(json, value) == JSON_STRING &&
 			slice_equal(json_string(json, value), priorities[i].name)) {
 			hints->given |= HINT_PRIORITY;

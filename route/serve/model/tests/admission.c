@@ -105,9 +105,8 @@ SPEC(a_stream_without_a_limit_gets_what_is_reserved_as_its_cap)
 	assert_int_equal(calls.worker.limits->metrics.messages, 0); /* a budget per request needs no owner shard */
 }
 
-static void ignore_decision(struct limit_extension *extension)
+static void ignore_decision(struct limit_extension *)
 {
-	(void)extension;
 }
 
 /* The amounts are differences of prices that have a ceiling. */

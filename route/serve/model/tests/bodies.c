@@ -94,7 +94,7 @@ SPEC(a_client_leaves_during_each_work_on_its_body)
 {
 	static const enum call_step steps[] = {CALL_CLAIM, CALL_READ, CALL_PLAN, CALL_PRICE, CALL_AWAIT};
 
-	for (unsigned i = 0; i < COUNT(steps); i++) {
+	for (unsigned i = 0; i < countof(steps); i++) {
 		post(CHAT_PATH, "rich", i == 0 ? IDEMPOTENT : "", huge_chat("claude"));
 		while (current_call()->base.step < steps[i])
 			owner_replies();

@@ -10,9 +10,8 @@
 static struct cache_versions versions;
 static struct flight other;
 
-static void ignore(void *user)
+static void ignore(void *)
 {
-	(void)user;
 }
 
 static void deliver(void)

@@ -11,9 +11,8 @@ static const struct call_kind kind = {.steps = rows};
 static enum call_step results[CALL_DONE];
 
 /* glibc's assert() ends here, where cmocka can expect it. */
-void __assert_fail(const char *assertion, const char *file, unsigned line, const char *function)
+void __assert_fail(const char *assertion, const char *file, unsigned line, const char *)
 {
-	(void)function;
 	mock_assert(0, assertion, file, (int)line);
 	abort();
 }

@@ -23,7 +23,7 @@ SPEC(only_the_middle_of_a_stream_may_wait)
 
 	chat("free", STREAM("solo"));
 	provider_head(0, 200, "text/event-stream");
-	for (size_t i = 0; i < COUNT(reads); i++) {
+	for (size_t i = 0; i < countof(reads); i++) {
 		advance_ms(1);
 		provider_sends(0, reads[i]);
 	}

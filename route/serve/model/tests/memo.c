@@ -76,9 +76,9 @@ static void draw_message(struct drawn *drawn, struct message *message)
 		if (below(drawn, 100) < digit_percent)
 			text_literal(&text, "00000000000000000000000 ");
 		else if (below(drawn, words_per_value))
-			text_string(&text, words[below(drawn, COUNT(words))]);
+			text_string(&text, words[below(drawn, countof(words))]);
 		else
-			text_string(&text, values[(drawn->first_value + below(drawn, 4)) % COUNT(values)]);
+			text_string(&text, values[(drawn->first_value + below(drawn, 4)) % countof(values)]);
 	}
 	text_char(&text, '\0');
 }
@@ -191,7 +191,7 @@ static void copy_receipt(char copy[static CAPTURE_BYTES])
 	static const char *const varying[] = {"\"request_id\":\"", "\"timestamp\":\""};
 
 	memcpy(copy, storage.receipt_json, CAPTURE_BYTES);
-	for (size_t i = 0; i < COUNT(varying); i++) {
+	for (size_t i = 0; i < countof(varying); i++) {
 		assert_contains(copy, varying[i]);
 		for (char *at = strstr(copy, varying[i]) + strlen(varying[i]); *at != '"'; at++)
 			*at = '-';
@@ -259,7 +259,7 @@ SPEC(the_provider_and_the_receipt_get_the_same_with_and_without_a_memo)
 		draw_message(&drawn, &drawn.tool);
 		for (unsigned turn = 0; turn < TURNS; turn++) {
 			change(&drawn);
-			compare_calls(&drawn, keys[below(&drawn, 2) ? 0 : below(&drawn, COUNT(keys))], &seen);
+			compare_calls(&drawn, keys[below(&drawn, 2) ? 0 : below(&drawn, countof(keys))], &seen);
 			served += seen.status == 200;
 			blocked += seen.status == 422;
 			masked += strstr(seen.sent, "<API_KEY_1>") != NULL;
@@ -278,13 +278,13 @@ SPEC(no_policy_gets_the_findings_of_another)
 	static struct drawn drawn = {.count = 1};
 	static struct seen seen;
 
-	for (unsigned i = 0; i < 2 * COUNT(keys); i++) {
+	for (unsigned i = 0; i < 2 * countof(keys); i++) {
 		snprintf(drawn.messages[0].text, TEXT_BYTES_MAX, "%*s", MEMO_RUN_BYTES,
 			"ann@example.org bob@example.org 4111 1111 1111 1111 T-4711 launch codes");
 		assert_true(write_body(&drawn));
-		compare_calls(&drawn, keys[i % COUNT(keys)], &seen);
+		compare_calls(&drawn, keys[i % countof(keys)], &seen);
 	}
-	assert_true(memo_lookups(calls.worker.services->memos.request_parts, MEMO_HIT) > COUNT(keys));
+	assert_true(memo_lookups(calls.worker.services->memos.request_parts, MEMO_HIT) > countof(keys));
 }
 
 /* Returns how often a call with one long text finds something in the memo. */

@@ -128,7 +128,7 @@ SPEC(the_first_reason_that_applies_is_told)
 		{GPT("", THREE), PROMPT_TURN_KEPT_S, MISS_NONE},
 	};
 
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		forget();
 		ask("free", "", GPT(AT_A, TWO));
 		assert_int_equal(answer((struct use){.prompt = 10000}), MISS_NONE);
@@ -146,7 +146,7 @@ SPEC(a_miss_loses_over_a_quarter_and_at_least_4096_tokens_of_its_own_prompt)
 	} rows[] = {{40000, 41000, 30000, 0}, {40000, 41000, 29999, 10001}, {5000, 6000, 905, 0},
 		{5000, 6000, 904, 4096}, {40000, 8000, 7000, 0}, {40000, 8000, 1000, 7000}, {10000, 90000, 10000, 0}};
 
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		forget();
 		turn(GPT("", TWO), rows[i].before, 0);
 		turn(GPT("", THREE), rows[i].prompt, rows[i].read);
@@ -230,7 +230,7 @@ SPEC(a_conversation_is_known_by_key_person_run_and_first_answer)
 			GPT(AT_A, USER("Do") MODEL("One") USER("On") MODEL("Two") USER("On")), MISS_MESSAGES_CHANGED},
 	};
 
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		forget();
 		ask("free", rows[i].runs[0], GPT(AT_A, TWO));
 		answer((struct use){.prompt = 10000});

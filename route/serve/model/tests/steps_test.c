@@ -63,9 +63,8 @@ void chat(const char *key, const char *body)
 	post(CHAT_PATH, key, "", body);
 }
 
-static bool fail_to_offload(struct call *call)
+static bool fail_to_offload(struct call *)
 {
-	(void)call;
 	return false;
 }
 
@@ -122,7 +121,7 @@ int main(void)
 		semantic_tests, users_tests, objects_tests, queue_tests};
 	int failed = 0;
 
-	for (size_t i = 0; i < COUNT(topics); i++)
+	for (size_t i = 0; i < countof(topics); i++)
 		failed += topics[i]();
 	return failed + cmocka_run_group_tests(last, NULL, NULL);
 }

@@ -10,13 +10,12 @@
 /* cmocka wants the above first. */
 #include <cmocka.h>
 
-static void test_spellings_of_one_instant(void **state)
+static void test_spellings_of_one_instant(void **)
 {
 	static const char *const texts[] = {"4070908800", "2099-01-01", "20990101", "2099-01-01T00:00:00Z",
 		"2099-01-01t00:00:00.000z", "2099-01-01T00:00:00+00:00", "2099-01-01T05:30:00+05:30",
 		"2098-12-31T16:00:00-08:00", NULL};
 
-	(void)state;
 	for (const char *const *text = texts; *text; text++) {
 		uint64_t wall_ns = 0;
 
@@ -25,24 +24,22 @@ static void test_spellings_of_one_instant(void **state)
 	}
 }
 
-static void test_no_such_time(void **state)
+static void test_no_such_time(void **)
 {
 	static const char *const texts[] = {"", "2026-06-31", "20260631", "2100-02-29", "2026-0101", "2026-01-01T",
 		"2026-01-01 00:00:00Z", "2026-01-01T00:00:00", "2026-01-01T00:00:00junkZ", "2026-01-01T24:00:00Z",
 		"1767225600000", NULL};
 	uint64_t wall_ns;
 
-	(void)state;
 	for (const char *const *text = texts; *text; text++)
 		if (parameter_time(slice_of_string(*text), &wall_ns))
 			fail_msg("%s was taken", *text);
 }
 
-static void test_ends_of_time(void **state)
+static void test_ends_of_time(void **)
 {
 	uint64_t wall_ns;
 
-	(void)state;
 	assert_true(parameter_time(SLICE("9999-12-31"), &wall_ns));
 	assert_int_equal(wall_ns, UINT64_MAX);
 	assert_true(parse_rfc3339(SLICE("1970-01-01T00:00:00Z"), &wall_ns, NULL));

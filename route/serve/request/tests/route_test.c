@@ -3,13 +3,13 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>
 
-static void handle(struct request *request)
+static void handle(struct request *)
 {
-	(void)request;
 }
 
 static const struct route routes[] = {
@@ -21,7 +21,7 @@ static const struct route routes[] = {
 	{0},
 };
 
-static void test_patterns(void **state)
+static void test_patterns(void **)
 {
 	static const struct {
 		enum http_method method;
@@ -45,8 +45,7 @@ static void test_patterns(void **state)
 	};
 	const struct route *const tables[] = {routes, NULL};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+	for (size_t i = 0; i < countof(table); i++) {
 		struct route_match match = {.route = NULL};
 
 		route_find(tables, table[i].method, slice_of_string(table[i].path), &match);

@@ -26,7 +26,7 @@ static void expect(const struct schema *schema, bool complete, const char *wante
 	expect_of(&(struct schema_outline){.sections = &section, .section_count = 1}, complete, wanted);
 }
 
-static void a_shared_table_is_printed_once(void **state)
+static void a_shared_table_is_printed_once(void **)
 {
 	static const char *const colours[] = {"red", "green", "blue", NULL};
 	static const struct schema_field part_fields[] = {
@@ -48,7 +48,6 @@ static void a_shared_table_is_printed_once(void **state)
 	};
 	static const struct schema schema = SCHEMA(fields);
 
-	(void)state;
 	expect(&schema, true,
 		"\n## Top\n\nAll.\n\n" HEAD "| `many` | [list of maps](#one) | Many. |\n"
 		"\nSections: [`one`](#one).\n"
@@ -59,7 +58,7 @@ static void a_shared_table_is_printed_once(void **state)
 		"| `dry` | boolean (default `true`) | Dry. |\n");
 }
 
-static void only_rows_that_are_the_same_are_shared(void **state)
+static void only_rows_that_are_the_same_are_shared(void **)
 {
 	static const struct schema_field first_fields[] = {{NUMBER("a", 9)}, {NUMBER("b", 9)}, {NUMBER("c", 9)},
 		{NUMBER("d", 9)}, {NUMBER("e", 9)}, {NUMBER("f", 9)}};
@@ -72,7 +71,6 @@ static void only_rows_that_are_the_same_are_shared(void **state)
 	};
 	static const struct schema schema = SCHEMA(fields);
 
-	(void)state;
 	expect(&schema, true,
 		"\n## Top\n\nAll.\n\nSections: [`x`](#x), [`y`](#y).\n"
 		"\n## x\n\nX. Type: list of maps.\n\n" HEAD "| `a` | 0..9 | N. |\n"
@@ -82,7 +80,7 @@ static void only_rows_that_are_the_same_are_shared(void **state)
 		"| `e` | 0..9 (default `1`) | N. |\n\nAs in [x](#x): `a`, `b`, `c`, `f`.\n");
 }
 
-static void a_term_stands_for_its_type_and_must_be_used(void **state)
+static void a_term_stands_for_its_type_and_must_be_used(void **)
 {
 	static const struct schema_field fields[] = {
 		{.name = "one", .type = SCHEMA_STRING, .min = 1, .max = 8, .meaning = "One."},
@@ -93,7 +91,6 @@ static void a_term_stands_for_its_type_and_must_be_used(void **state)
 	const struct schema_term terms[] = {{"a word", "words", "a string of 1..8 bytes"}, {"a day", "days", "a date"}};
 	struct schema_outline outline = {.sections = &section, .section_count = 1, .terms = terms, .term_count = 1};
 
-	(void)state;
 	expect_of(&outline, true,
 		"\n| Type | Values |\n|---|---|\n| a word | a string of 1..8 bytes |\n"
 		"\n## Top\n\nAll.\n\n" HEAD "| `one` | a word | One. |\n"
@@ -102,7 +99,7 @@ static void a_term_stands_for_its_type_and_must_be_used(void **state)
 	expect_of(&outline, false, "no field has the type \"a date\"\n");
 }
 
-static void a_row_without_a_meaning_fails(void **state)
+static void a_row_without_a_meaning_fails(void **)
 {
 	static const struct schema_field fields[] = {
 		{.name = "absent", .type = SCHEMA_BOOL},
@@ -110,7 +107,6 @@ static void a_row_without_a_meaning_fails(void **state)
 	};
 	static const struct schema schema = SCHEMA(fields);
 
-	(void)state;
 	expect(&schema, false, "Top: the row of \"absent\" has no meaning\nTop: the row of \"empty\" has no meaning\n");
 }
 

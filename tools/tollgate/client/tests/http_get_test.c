@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -44,7 +45,7 @@ static const struct {
 	{"\r\n\r\n", -EMSGSIZE, 0, NULL},
 };
 
-enum { ROWS = sizeof(rows) / sizeof(rows[0]), BASE_BYTES = 32 };
+enum { ROWS = countof(rows), BASE_BYTES = 32 };
 
 static void *serve_rows(void *listener)
 {
@@ -75,14 +76,13 @@ static int open_listener(char base[static BASE_BYTES])
 	return listener;
 }
 
-static void test_responses(void **state)
+static void test_responses(void **)
 {
 	static const struct http_question question = {.method = "GET", .path = "/"};
 	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
 	int listener = open_listener(base);
 	pthread_t server;
 
-	(void)state;
 	assert_int_equal(pthread_create(&server, NULL, serve_rows, &listener), 0);
 	for (unsigned i = 0; i < ROWS; i++) {
 		struct http_answer answer;
@@ -117,16 +117,15 @@ static void *begin_download(void *context)
 }
 
 /* The request is unread, so closing the server's socket resets the connection. */
-static bool reset_download(void *context, const char *bytes, size_t size)
+static bool reset_download(void *context, const char *, size_t)
 {
 	struct download *download = context;
 
-	(void)bytes, (void)size;
 	pthread_join(download->server, NULL);
 	return close(download->fd) == 0;
 }
 
-static void test_a_download_that_is_reset_fails(void **state)
+static void test_a_download_that_is_reset_fails(void **)
 {
 	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
 	struct download download = {.listener = open_listener(base)};
@@ -134,7 +133,6 @@ static void test_a_download_that_is_reset_fails(void **state)
 		.method = "GET", .path = "/", .sink = reset_download, .sink_context = &download};
 	struct http_answer answer;
 
-	(void)state;
 	assert_int_equal(pthread_create(&download.server, NULL, begin_download, &download), 0);
 	assert_int_equal(http_ask(base, NULL, &question, &answer, why), -ECONNRESET);
 	close(download.listener);
@@ -151,11 +149,10 @@ static void *end_download(void *context)
 }
 
 /* As a pager does, it holds the first piece for longer than the server may be silent. The rest comes a little later. */
-static bool hold_download(void *context, const char *bytes, size_t size)
+static bool hold_download(void *context, const char *bytes, size_t)
 {
 	struct download *download = context;
 
-	(void)size;
 	pthread_join(download->server, NULL);
 	if (*bytes != 'x')
 		return true;
@@ -163,7 +160,7 @@ static bool hold_download(void *context, const char *bytes, size_t size)
 	return pthread_create(&download->server, NULL, end_download, download) == 0;
 }
 
-static void test_a_slow_sink_is_no_timeout(void **state)
+static void test_a_slow_sink_is_no_timeout(void **)
 {
 	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
 	struct download download = {.listener = open_listener(base)};
@@ -171,7 +168,6 @@ static void test_a_slow_sink_is_no_timeout(void **state)
 		.method = "GET", .path = "/", .timeout_s = 1, .sink = hold_download, .sink_context = &download};
 	struct http_answer answer;
 
-	(void)state;
 	assert_int_equal(pthread_create(&download.server, NULL, begin_download, &download), 0);
 	assert_int_equal(http_ask(base, NULL, &question, &answer, why), 0);
 	http_answer_fini(&answer);

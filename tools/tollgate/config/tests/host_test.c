@@ -3,13 +3,14 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
 #define NONE UINT64_MAX
 #define MIB (UINT64_C(1) << 20)
 
-static void test_plans(void **state)
+static void test_plans(void **)
 {
 	static const int cpus[] = {2, 3, 4, 5, 8, 9, 10, 11};
 	static const struct {
@@ -32,8 +33,7 @@ static void test_plans(void **state)
 		{0, 8, {NONE, 1024 * MIB, true}, 2, 2, false},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct host_plan plan;
 
 		host_plan_for(&plan, cases[i].shards, cpus, cases[i].cpu_count, cases[i].limits);

@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 
 #include <cmocka.h>
 
@@ -15,7 +16,7 @@ static void expect_text(struct slice text, const char *expected)
 	assert_memory_equal(text.data, expected, text.size);
 }
 
-static void a_text_is_split(void **state)
+static void a_text_is_split(void **)
 {
 	static const struct {
 		const char *yaml, *own, *shared;
@@ -32,8 +33,7 @@ static void a_text_is_split(void **state)
 		{"models: |+\n  a\n\nio: auto\n", "\"io\": \"auto\"\n", "\"models\": \"a\\n\\n\"\n"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		struct config_parts parts, again;
 		struct config_memory memory;
 
@@ -47,12 +47,11 @@ static void a_text_is_split(void **state)
 	}
 }
 
-static void own_sections_keep_their_lines(void **state)
+static void own_sections_keep_their_lines(void **)
 {
 	struct config_memory memory;
 	struct config_parts parts;
 
-	(void)state;
 	config_memory_init(&memory, 1 << 20);
 	assert_true(parts_split(&parts, SLICE("models:\n- id: x\nkeys: []\nio: auto\n"), true, &memory));
 	expect_text(parts.own_in_place, "\n\nkeys: []\nio: auto\n");
@@ -61,19 +60,18 @@ static void own_sections_keep_their_lines(void **state)
 	config_memory_fini(&memory);
 }
 
-static void a_shared_text_cannot_reach_own_sections(void **state)
+static void a_shared_text_cannot_reach_own_sections(void **)
 {
 	static const char *const refused[] = {"proxy: { url: x }\n", "  file: /tmp/log\nmodels: []\n", "log: {}\n",
 		"keys: []\n", "models: [\n", "---\nio: epoll\n"};
 	struct config_memory memory;
 	struct config_parts parts;
 
-	(void)state;
 	config_memory_init(&memory, 1 << 20);
 	assert_true(parts_split(&parts, SLICE("models: []\nlog:\n  level: info\n"), true, &memory));
 	expect_text(parts_read_shared(&parts, SLICE("models:\n- id: info\n"), true, &memory), PLAIN_SHARED);
 	assert_non_null(parts_read_shared(&parts, SLICE(""), true, &memory).data);
-	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+	for (size_t i = 0; i < countof(refused); i++)
 		assert_null(parts_read_shared(&parts, slice_of_string(refused[i]), true, &memory).data);
 	config_memory_fini(&memory);
 }

@@ -79,15 +79,13 @@ static void try_allowed(void)
 	REQUIRE(syscall(SYS_socket, AF_INET, SOCK_DGRAM, 0) >= 0);
 }
 
-static void test_denied(void **state)
+static void test_denied(void **)
 {
-	(void)state;
 	run_filtered(try_denied);
 }
 
-static void test_allowed(void **state)
+static void test_allowed(void **)
 {
-	(void)state;
 	run_filtered(try_allowed);
 }
 

@@ -1,6 +1,7 @@
 /* No secret is shown and none is lost, however the YAML spells it. Every secret here has "hush" in it. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -40,9 +41,8 @@ static struct config_report errors;
 static struct shifts shifts;
 static const struct editor_secrets secrets = {salt, &memory, &errors, &shifts};
 
-static int reset(void **state)
+static int reset(void **)
 {
-	(void)state;
 	config_memory_fini(&memory);
 	config_memory_init(&memory, 1 << 24);
 	config_report_init(&errors, &memory);
@@ -51,7 +51,7 @@ static int reset(void **state)
 
 static void hides_and_restores(void **state)
 {
-	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++, reset(state)) {
+	for (size_t i = 0; i < countof(files); i++, reset(state)) {
 		struct slice file = slice_of_string(files[i]), shown = secrets_hide(&secrets, file);
 
 		if (!shown.data || strstr(shown.data, "hush") || !strstr(shown.data, "shown"))
@@ -68,7 +68,7 @@ static void a_placeholder_is_filled_only_where_it_stays_secret(void **state)
 	char placeholder[64], text[TEXT_BYTES];
 
 	snprintf(placeholder, sizeof(placeholder), "%s", strchr(secrets_hide(&secrets, file).data, '<'));
-	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++, reset(state)) {
+	for (size_t i = 0; i < countof(wrong); i++, reset(state)) {
 		snprintf(text, sizeof(text), "%s%s%s", wrong[i][0], placeholder, wrong[i][1]);
 		assert_null(secrets_restore(&secrets, slice_of_string(text), file).data);
 		assert_int_equal(errors.count, 1);
@@ -94,7 +94,7 @@ static void a_secret_keeps_its_value_in_other_quotes(void **state)
 {
 	static const char *const spellings[] = {"a: \"hush #1\"", "a: 'hush''1'", "a: \"hush\\\\1\"", "a: 'hush: \\n'"};
 
-	for (size_t i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++, reset(state)) {
+	for (size_t i = 0; i < countof(spellings); i++, reset(state)) {
 		assert_string_equal(moved(spellings[i], "a: ", ""), spellings[i]);
 		assert_string_equal(moved(spellings[i], "a: '", "'"), spellings[i]);
 		assert_string_equal(moved(spellings[i], "a: \"", "\""), spellings[i]);
@@ -113,7 +113,7 @@ static void a_secret_that_would_change_or_show_is_refused(void **state)
 		{"a: >-\n  hush", "a: \"", "\""},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++, reset(state)) {
+	for (size_t i = 0; i < countof(cases); i++, reset(state)) {
 		assert_null(moved(cases[i][0], cases[i][1], cases[i][2]));
 		assert_int_equal(errors.count, 1);
 	}
@@ -130,7 +130,7 @@ static void a_mutated_file_comes_back_or_is_refused(void **state)
 	rand_seed(&rand, SEED);
 	for (unsigned i = 0; i < MUTATIONS; i++, reset(state)) {
 		char text[TEXT_BYTES];
-		int size = snprintf(text, sizeof(text), "%s", files[i % (sizeof(files) / sizeof(files[0]))]);
+		int size = snprintf(text, sizeof(text), "%s", files[i % countof(files)]);
 		struct slice file = slice_of(text, (size_t)size), shown, back;
 
 		for (uint64_t left = 1 + rand_below(&rand, 3); left; left--)

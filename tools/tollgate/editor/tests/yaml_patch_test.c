@@ -6,12 +6,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
-
-#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 enum { MEMORY_BYTES = 1 << 30 };
 
@@ -28,9 +27,8 @@ struct made {
 static struct config_memory memory;
 static struct yaml_patch patch;
 
-static const char *look_up(void *context, const char *name)
+static const char *look_up(void *, const char *name)
 {
-	(void)context;
 	return strcmp(name, "MODEL") == 0 ? "b" : NULL;
 }
 
@@ -79,12 +77,11 @@ static const struct example examples[] = {
 	{"d: 1\n", "a", "\"null\"", "d: 1\na: \"null\"\n"},
 };
 
-static void edits_are_made_and_taken_back(void **state)
+static void edits_are_made_and_taken_back(void **)
 {
 	struct made made;
 
-	(void)state;
-	for (const struct example *one = examples; one < examples + COUNT(examples); one++) {
+	for (const struct example *one = examples; one < examples + countof(examples); one++) {
 		begin(one->before);
 		if (!put(&made, one->path, one->value))
 			fail_msg("%s%s in %s", one->path, patch.problem, one->before);
@@ -94,7 +91,7 @@ static void edits_are_made_and_taken_back(void **state)
 	}
 }
 
-static void what_cannot_be_done_safely_is_refused(void **state)
+static void what_cannot_be_done_safely_is_refused(void **)
 {
 	static const struct example refused[] = {
 		{"a: ${WEIGHT:-1}\n", "a", "0", "variable"},
@@ -107,15 +104,14 @@ static void what_cannot_be_done_safely_is_refused(void **state)
 	};
 	struct made made;
 
-	(void)state;
-	for (const struct example *one = refused; one < refused + COUNT(refused); one++) {
+	for (const struct example *one = refused; one < refused + countof(refused); one++) {
 		begin(one->before);
 		assert_false(put(&made, one->path, one->value));
 		assert_non_null(strstr(patch.problem, one->after));
 	}
 }
 
-static void later_edits_stay_or_refuse_the_undo(void **state)
+static void later_edits_stay_or_refuse_the_undo(void **)
 {
 	static const struct {
 		const char *edited, *undone; /* NULL: it is refused */
@@ -128,10 +124,9 @@ static void later_edits_stay_or_refuse_the_undo(void **state)
 	};
 	struct made made;
 
-	(void)state;
 	begin("d: 1\n");
 	assert_true(put(&made, "+a b", "{\"x\":1}"));
-	for (size_t i = 0; i < COUNT(cases); i++) {
+	for (size_t i = 0; i < countof(cases); i++) {
 		begin(cases[i].edited);
 		assert_int_equal(take_back(&made), cases[i].undone != NULL);
 		if (cases[i].undone)
@@ -142,15 +137,14 @@ static void later_edits_stay_or_refuse_the_undo(void **state)
 }
 
 /* Each example's text gets three more edits, which are taken back in every order. */
-static void edits_do_not_disturb_each_other(void **state)
+static void edits_do_not_disturb_each_other(void **)
 {
 	static const char *const paths[] = {"+n l", "+n l", "n s"}, *const values[] = {"1", "{\"k\":2}", "\"v\""};
 	static const char *const orders[] = {"012", "021", "102", "120", "201", "210"};
 	struct made made[3];
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(examples) * COUNT(orders); i++) {
-		const char *before = examples[i / COUNT(orders)].before, *order = orders[i % COUNT(orders)];
+	for (size_t i = 0; i < countof(examples) * countof(orders); i++) {
+		const char *before = examples[i / countof(orders)].before, *order = orders[i % countof(orders)];
 
 		begin(before);
 		for (unsigned k = 0; k < 3; k++)
@@ -165,7 +159,7 @@ static void edits_do_not_disturb_each_other(void **state)
 }
 
 /* Whatever a text is like, an edit is refused, or it can be taken back to the byte. */
-static void damaged_texts_are_refused_or_restored(void **state)
+static void damaged_texts_are_refused_or_restored(void **)
 {
 	static const char bytes[] = " \n\r\t#:-,?[]{}&*|>'\"ab1";
 	const char *given = getenv("SEED");
@@ -174,11 +168,10 @@ static void damaged_texts_are_refused_or_restored(void **state)
 	struct made made;
 	char text[256];
 
-	(void)state;
 	print_message("seed %llu\n", seed);
 	rand_seed(&rand, seed);
 	for (unsigned round = 0; round < 20000; round++) {
-		const struct example *one = &examples[rand_below(&rand, COUNT(examples))];
+		const struct example *one = &examples[rand_below(&rand, countof(examples))];
 		size_t size = (size_t)snprintf(text, sizeof(text), "%s", one->before);
 
 		for (uint64_t left = 1 + rand_below(&rand, 3); left; left--) {
@@ -198,7 +191,7 @@ static void damaged_texts_are_refused_or_restored(void **state)
 	}
 }
 
-static void entries_are_removed(void **state)
+static void entries_are_removed(void **)
 {
 	static const struct example removals[] = {
 		{"a: 1\nb: 2\n", "a", .after = "b: 2\n"},
@@ -207,12 +200,12 @@ static void entries_are_removed(void **state)
 		{"m:\n  - id: a\n    k: 1\nd: 1\n", "m id=a", .after = "m:\nd: 1\n"},
 		{"m:\n  - id: a\n    k: 1\n", "m id=a id", .after = "m:\n  - k: 1\n"},
 		{"m: [{ id: a }, { id: \"${MODEL}\" }]\n", "m id=b", .after = "m: [{ id: a }]\n"},
-		{"m: [a, b]\n", "m 0", .after = "m: [b]\n"}, {"m: &m [a]\nn: *m\n", "n 0", .after = NULL},
+		{"m: [a, b]\n", "m 0", .after = "m: [b]\n"},
+		{"m: &m [a]\nn: *m\n", "n 0", .after = NULL},
 		{"m:\n  - id: a\n  - id: b\n", "m 0 id", .after = NULL}, /* the next item would move into this one */
 	};
 
-	(void)state;
-	for (const struct example *one = removals; one < removals + COUNT(removals); one++) {
+	for (const struct example *one = removals; one < removals + countof(removals); one++) {
 		begin(one->before);
 		if (yaml_remove(&patch, slice_of_string(one->path)) != (one->after != NULL))
 			fail_msg("removing %s of <%s> leaves <%s>", one->path, one->before, patch.text.data);
@@ -222,7 +215,7 @@ static void entries_are_removed(void **state)
 }
 
 /* Texts are damaged at random, and lose random items. */
-static void items_go_together_as_they_do_one_by_one(void **state)
+static void items_go_together_as_they_do_one_by_one(void **)
 {
 	static const char *const texts[] = {
 		"m:\n  - id: a # é\n  # stays\n  - { id: b }\n\n  - id: c\n    k: |\n      😀\n  - id: d\nn: 1\n",
@@ -236,20 +229,19 @@ static void items_go_together_as_they_do_one_by_one(void **state)
 	unsigned together = 0;
 	struct rand rand;
 
-	(void)state;
 	rand_seed(&rand, 1);
 	for (unsigned round = 0; round < 5000; round++) {
 		struct slice paths[4];
 		char text[256];
-		size_t size = (size_t)snprintf(text, sizeof(text), "%s", texts[round % COUNT(texts)]), count;
+		size_t size = (size_t)snprintf(text, sizeof(text), "%s", texts[round % countof(texts)]), count;
 		const char *result;
 
 		if (rand_below(&rand, 2))
 			text[rand_below(&rand, size)] = bytes[rand_below(&rand, sizeof(bytes) - 1)];
-		for (size_t i = 0; i < COUNT(paths); i++)
-			paths[i] = slice_of_string(choices[rand_below(&rand, COUNT(choices))]);
+		for (size_t i = 0; i < countof(paths); i++)
+			paths[i] = slice_of_string(choices[rand_below(&rand, countof(choices))]);
 		begin(text);
-		count = yaml_remove_items(&patch, paths, COUNT(paths));
+		count = yaml_remove_items(&patch, paths, countof(paths));
 		result = patch.text.data;
 		together += count > 0;
 		begin(text);
@@ -265,13 +257,12 @@ static void items_go_together_as_they_do_one_by_one(void **state)
 }
 
 /* The comment would become a line of the text of a. */
-static void items_do_not_go_together_if_a_block_would_change(void **state)
+static void items_do_not_go_together_if_a_block_would_change(void **)
 {
 	const struct slice paths[] = {SLICE("m id=b"), SLICE("m id=d")};
 
-	(void)state;
 	begin("m:\n  - id: a\n    k: |\n      t\n  - id: b\n      # about b\n  - id: c\n  - id: d\n");
-	assert_int_equal(yaml_remove_items(&patch, paths, COUNT(paths)), 0);
+	assert_int_equal(yaml_remove_items(&patch, paths, countof(paths)), 0);
 	assert_false(yaml_remove(&patch, paths[0]));
 }
 

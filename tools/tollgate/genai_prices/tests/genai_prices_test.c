@@ -6,11 +6,11 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include <cmocka.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define OPENAI(models) "[{'id':'openai','models':[" models "]}]"
 #define MODEL(members) OPENAI("{'id':'m','match':{'equals':'m'}," members "}")
 #define MATCH(rule) OPENAI("{'id':'m-1','prices':{},'match':" rule "}")
@@ -52,7 +52,7 @@ static void assert_has(const char *text, const char *part)
 		fail_msg("expected\n%s\nin\n%s", part, text);
 }
 
-static void data_becomes_rows(void **state)
+static void data_becomes_rows(void **)
 {
 	static const char *const rows[][2] = {
 		{MODEL("'context_window':8,'prices':{'input_mtok':0.1234567,'output_mtok':1e1,'cache_read_mtok':null}"),
@@ -90,15 +90,14 @@ static void data_becomes_rows(void **state)
 			"\"azure\"\n  models:\n  - { names: \"m\", price: { input: 2 } }\n"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		if (!convert(rows[i][0]))
 			fail_msg("row %zu: %s", i, conversion.error);
 		assert_has(yaml, rows[i][1]);
 	}
 }
 
-static void what_the_catalog_cannot_express_is_told(void **state)
+static void what_the_catalog_cannot_express_is_told(void **)
 {
 	static const char *const rows[][3] = {
 		{MODEL("'prices':{'input_mtok':1,'new_kcount':2}"), "new_kcount is not counted",
@@ -116,15 +115,14 @@ static void what_the_catalog_cannot_express_is_told(void **state)
 			"no pattern can express {\"regex\":\"^(a|b)$\"}", "names: \"c\""},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		assert_true(convert(rows[i][0]));
 		assert_has(unused, rows[i][1]);
 		assert_has(yaml, rows[i][2]);
 	}
 }
 
-static void mistakes_are_named_with_their_place(void **state)
+static void mistakes_are_named_with_their_place(void **)
 {
 	static const char *const rows[][2] = {
 		{"{'openai':{}}", "the data is {\"openai\":{}} (expected a list of providers"},
@@ -149,18 +147,16 @@ static void mistakes_are_named_with_their_place(void **state)
 			"units.u: per is 1000 (expected 1000000)"},
 	};
 
-	(void)state;
-	for (size_t i = 0; i < COUNT(rows); i++) {
+	for (size_t i = 0; i < countof(rows); i++) {
 		assert_false(convert(rows[i][0]));
 		assert_has(conversion.error, rows[i][1]);
 	}
 }
 
-static void any_change_of_one_byte_is_refused_or_gives_yaml(void **state)
+static void any_change_of_one_byte_is_refused_or_gives_yaml(void **)
 {
 	static const char bytes[] = "0-e'{}[]:,\\ $#";
 
-	(void)state;
 	for (size_t at = 0; at < strlen(SCHEDULED); at++) {
 		for (const char *byte = bytes; *byte; byte++) {
 			char data[] = SCHEDULED;
@@ -180,9 +176,8 @@ static void any_change_of_one_byte_is_refused_or_gives_yaml(void **state)
 }
 
 /* A section whose number is taken, or follows a gap, would not be written. */
-static void each_kind_with_a_source_gets_its_section(void **state)
+static void each_kind_with_a_source_gets_its_section(void **)
 {
-	(void)state;
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		char data[256], head[64];
 

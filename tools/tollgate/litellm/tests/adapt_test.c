@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -22,10 +23,7 @@
 #define LAST                                                                                                           \
 	"*'max_attempts':3}},'http':{'litellm_user_headers':true},'workspaces':[{'users':{'from_body':true},'id':'default'}]}"
 #define SERVER(fields) "mcp_servers: {wiki: {url: 'http://h/mcp', " fields "}}\n"
-#define NO_SERVER(fields, why)                                                                                         \
-	{                                                                                                              \
-		SERVER(fields), LAST, "*1 left out: wiki: " why                                                        \
-	}
+#define NO_SERVER(fields, why) {SERVER(fields), LAST, "*1 left out: wiki: " why}
 
 #define BUDGET "litellm_settings: {max_budget: 5}"
 #define CACHES(type)                                                                                                   \
@@ -299,9 +297,8 @@ static char *variable(const char *name)
 	return strcmp(name, "SLASHED") == 0 || strcmp(name, "GOOGLE_API_KEY") == 0 ? "http://h/" : NULL;
 }
 
-static const char *any_variable(void *context, const char *name)
+static const char *any_variable(void *, const char *)
 {
-	(void)context, (void)name;
 	return "http://long-enough.invalid/";
 }
 
@@ -344,10 +341,9 @@ static void expect_result(struct adaptation *result, const char *glob)
 	expect_match(glob, json);
 }
 
-static void translates_examples(void **state)
+static void translates_examples(void **)
 {
-	(void)state;
-	for (const struct example *e = examples; e < examples + sizeof(examples) / sizeof(examples[0]); e++) {
+	for (const struct example *e = examples; e < examples + countof(examples); e++) {
 		char listed[8192] = "";
 		FILE *file = fmemopen(listed, sizeof(listed), "w");
 		const struct adapt_options options = {.path = "config.yaml",
@@ -367,9 +363,8 @@ static void translates_examples(void **state)
 	}
 }
 
-static void every_kind_has_a_prefix(void **state)
+static void every_kind_has_a_prefix(void **)
 {
-	(void)state;
 	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
 		bool is_any = strcmp(kind->name, "openai_compatible") == 0;
 		const struct service *service = service_of_prefix(is_any ? "openai_like" : kind->name);
@@ -379,9 +374,8 @@ static void every_kind_has_a_prefix(void **state)
 	}
 }
 
-static void leaves_our_own_files_alone(void **state)
+static void leaves_our_own_files_alone(void **)
 {
-	(void)state;
 	assert_true(adapt_recognizes(SLICE("{\"model_list\": []}")));
 	assert_false(adapt_recognizes(SLICE("# was model_list\nmodels: [{id: include}]")));
 	assert_false(adapt_recognizes(SLICE("admin: {}\ninclude: [other.yaml]")));
