@@ -47,10 +47,9 @@ void base64_encode_url(struct text *code, struct slice bytes)
 /* -1: it is no digit. Comparing ranges would mispredict at most digits of a compressed file. */
 static inline int digit_value(char c, bool strict_url)
 {
-	static const uint8_t values_plus_one[256] = {EIGHT('A', 1), EIGHT('I', 9),
-		EIGHT('Q', 17), ['Y'] = 25, ['Z'] = 26, EIGHT('a', 27), EIGHT('i', 35),
-		EIGHT('q', 43), ['y'] = 51, ['z'] = 52,
-		EIGHT('0', 53), ['8'] = 61, ['9'] = 62, ['+'] = 63, ['-'] = 63, ['/'] = 64, ['_'] = 64};
+	static const uint8_t values_plus_one[256] = {EIGHT('A', 1), EIGHT('I', 9), EIGHT('Q', 17), ['Y'] = 25,
+		['Z'] = 26, EIGHT('a', 27), EIGHT('i', 35), EIGHT('q', 43), ['y'] = 51, ['z'] = 52, EIGHT('0', 53),
+		['8'] = 61, ['9'] = 62, ['+'] = 63, ['-'] = 63, ['/'] = 64, ['_'] = 64};
 
 	return strict_url && (c == '+' || c == '/') ? -1 : values_plus_one[(uint8_t)c] - 1;
 }

@@ -16,7 +16,7 @@ static void run_postponed(struct pace *pace)
 	pace->until_ns = now_ns + PACE_TURN_NS;
 	while (pace_is_behind(pace) && now_ns < pace->until_ns) {
 		struct paced_work *work = container_of(fair_take(&pace->fair), struct paced_work, waiter);
-		void (*run)(struct paced_work * work) = work->run;
+		void (*run)(struct paced_work *work) = work->run;
 		uint64_t began_ns = now_ns;
 
 		work->run = NULL;

@@ -9,7 +9,7 @@ struct spend_rows { /* zeroed: empty */
 	struct spend_row {
 		size_t at, size; /* of its name, among the names */
 		struct counter counter;
-	} * list;
+	} *list;
 	size_t count, capacity;
 	char *names;
 	size_t names_size, names_capacity;

@@ -38,7 +38,7 @@ struct buffer *tls_records_take(struct tls_records *records, size_t bytes)
 	unsigned class = 0;
 
 	while (class < TLS_RECORD_CLASSES && bytes > classes[class].bytes)
-		class ++;
+		class++;
 	if (class < TLS_RECORD_CLASSES) {
 		bytes = classes[class].bytes;
 		buffer = records->free[class];
@@ -85,7 +85,7 @@ struct buffer *tls_record_redirect(void *memory, char *data, size_t size)
 void tls_records_fini(struct tls_records *records)
 {
 	assert(!records->taken_count);
-	for (unsigned class = 0; class < TLS_RECORD_CLASSES; class ++) {
+	for (unsigned class = 0; class < TLS_RECORD_CLASSES; class++) {
 		for (struct buffer *buffer = records->free[class], *next; buffer; buffer = next) {
 			next = buffer->next;
 			free(buffer);

@@ -38,7 +38,7 @@ struct quota_machine {
 	struct worker {
 		struct quota_machine *node;
 		struct quota_lease_cache cache;
-	} * workers;
+	} *workers;
 };
 
 struct quota_world {

@@ -17,7 +17,7 @@ bool gossip_table_open(struct gossip *gossip)
 
 static uint64_t hash_name(const struct gossip *gossip, uint8_t class, struct slice id)
 {
-	return seeded_hash(gossip->table.seed ^ (uint64_t) class << 8, id);
+	return seeded_hash(gossip->table.seed ^ (uint64_t)class << 8, id);
 }
 
 static struct gossip_row **bucket_of(const struct gossip *gossip, uint64_t hash)

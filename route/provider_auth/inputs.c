@@ -14,7 +14,7 @@ static char *or_empty(struct token_exchange *exchange, char *text)
 	if (text)
 		return text;
 	token_exchange_fail(exchange, "out of memory");
-	return (char *)(uintptr_t) "";
+	return (char *)(uintptr_t)"";
 }
 
 char *token_exchange_copy(struct token_exchange *exchange, struct slice text)

@@ -6,10 +6,13 @@
 #include "route/settings/tables.h"
 
 #define ROW_BOUNDS(n, s, says)                                                                                         \
-	{                                                                                                              \
-		.name = #n, .type = SCHEMA_STRINGS, MEMBER(s, bounds.n), .check = check_name,                          \
-		.expected = EXPECTED_NAME, .restricts = true, .meaning = (says)                                        \
-	}
+	{.name = #n,                                                                                                   \
+		.type = SCHEMA_STRINGS,                                                                                \
+		MEMBER(s, bounds.n),                                                                                   \
+		.check = check_name,                                                                                   \
+		.expected = EXPECTED_NAME,                                                                             \
+		.restricts = true,                                                                                     \
+		.meaning = (says)}
 #define ROWS_BOUNDS(s)                                                                                                 \
 	ROW_BOUNDS(teams, s, "The ids of the teams that it is [limited](../teams.md) to. Unset: it is not limited."),  \
 		ROW_BOUNDS(workspaces, s, "The ids of the workspaces that it is limited to, in place of `teams`.")

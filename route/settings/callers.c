@@ -29,10 +29,13 @@ static bool check_prefix(struct slice text)
 }
 
 #define ROW_MATCH(n, m, says)                                                                                          \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRING, MEMBER(struct claim_rule, m), .min = 1, .max = 1024,               \
-		.restricts = true, .meaning = (says)                                                                   \
-	}
+	{.name = (n),                                                                                                  \
+		.type = SCHEMA_STRING,                                                                                 \
+		MEMBER(struct claim_rule, m),                                                                          \
+		.min = 1,                                                                                              \
+		.max = 1024,                                                                                           \
+		.restricts = true,                                                                                     \
+		.meaning = (says)}
 #define ROWS_MATCH                                                                                                     \
 	ROW_MATCH(                                                                                                     \
 		"claim", claim, "A claim's name, or a path such as `realm_access.roles`. Unset: everybody matches."),  \
@@ -187,10 +190,7 @@ static const struct schema_field certificate_fields[] = {
 };
 const struct schema certificate_schema = SCHEMA(certificate_fields);
 
-#define ROW_SCIM_NAMES(n, m)                                                                                           \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRINGS, MEMBER(struct scim_user_settings, m)                              \
-	}
+#define ROW_SCIM_NAMES(n, m) {.name = (n), .type = SCHEMA_STRINGS, MEMBER(struct scim_user_settings, m)}
 
 /* The audit log shows the first fields, and so nothing else that the issuer knows of a person. */
 enum { SCIM_USER_SHOWN_FIELDS = 5 };

@@ -10,7 +10,7 @@ struct declared {
 		const char *name;
 		const struct config_node *node; /* NULL: built in */
 		unsigned index;                 /* the item's index in the settings */
-	} * list;
+	} *list;
 	unsigned count, offered; /* an item without a name is offered, but not listed */
 };
 

@@ -9,10 +9,12 @@ extern const struct schema preference_schema;
 
 /* The row of a struct that has `struct routing_preferences routing`. */
 #define ROW_PREFERENCES(s, says)                                                                                       \
-	{                                                                                                              \
-		.name = "routing", .type = SCHEMA_OBJECT, .offset = offsetof(s, routing), PRESENT(s, routing.given),   \
-		.object = &preference_schema, .meaning = (says)                                                        \
-	}
+	{.name = "routing",                                                                                            \
+		.type = SCHEMA_OBJECT,                                                                                 \
+		.offset = offsetof(s, routing),                                                                        \
+		PRESENT(s, routing.given),                                                                             \
+		.object = &preference_schema,                                                                          \
+		.meaning = (says)}
 
 /* False: `settings` has no model with this name. `model` is a cache's embedding_model, and may be NULL. */
 bool settings_check_embedder(const struct settings *settings, const char *model, struct endpoint_complaint *complaint);

@@ -29,10 +29,13 @@ static const struct schema_field above_fields[] = {
 static const struct schema above_schema = SCHEMA(above_fields);
 
 #define ROW_TOKEN_MAYBE(n, m, p, says)                                                                                 \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
-		.max = INT64_C(1000000000000), PRESENT(struct price_settings, p), .meaning = (says)                    \
-	}
+	{.name = (n),                                                                                                  \
+		.type = SCHEMA_DECIMAL,                                                                                \
+		MEMBER(struct price_settings, m),                                                                      \
+		.digits = 6,                                                                                           \
+		.max = INT64_C(1000000000000),                                                                         \
+		PRESENT(struct price_settings, p),                                                                     \
+		.meaning = (says)}
 
 static const struct schema_field price_fields[] = {
 	ROW_TOKEN("input", input_pusd, "Prompt tokens. Unset: an error if the model writes text, and else 0."),
@@ -122,10 +125,12 @@ static bool parse_place(struct slice text, void *field, struct config_memory *me
 }
 
 #define ROW_WAY(n, m, parser, example, says)                                                                           \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_PARSED, MEMBER(struct price_variant, m), .parse = (parser),                \
-		.expected = "a name such as " example, .meaning = (says)                                               \
-	}
+	{.name = (n),                                                                                                  \
+		.type = SCHEMA_PARSED,                                                                                 \
+		MEMBER(struct price_variant, m),                                                                       \
+		.parse = (parser),                                                                                     \
+		.expected = "a name such as " example,                                                                 \
+		.meaning = (says)}
 
 static const struct schema_field variant_fields[] = {
 	ROW_WAY("service_tier", tier, parse_tier, "priority",

@@ -8,10 +8,7 @@
 enum budget_window { BUDGET_DAILY, BUDGET_WEEKLY, BUDGET_MONTHLY, BUDGET_WINDOWS };
 
 /* Initialises an array of amounts with a copy of another. */
-#define BUDGET_AMOUNTS(nusd)                                                                                           \
-	{                                                                                                              \
-		(nusd)[BUDGET_DAILY], (nusd)[BUDGET_WEEKLY], (nusd)[BUDGET_MONTHLY]                                    \
-	}
+#define BUDGET_AMOUNTS(nusd) {(nusd)[BUDGET_DAILY], (nusd)[BUDGET_WEEKLY], (nusd)[BUDGET_MONTHLY]}
 _Static_assert(BUDGET_WINDOWS == 3, "BUDGET_AMOUNTS() names each window");
 
 /* An amount of -1 bounds nothing. */

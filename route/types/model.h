@@ -62,7 +62,7 @@ struct price_list {
 		const char *source; /* its name in the catalog; the rows of one source share the pointer */
 		struct price_settings price;
 		const struct listed_price *next;
-	} * first;
+	} *first;
 	const struct price_list *next;
 };
 

@@ -34,7 +34,7 @@ const struct fit_rules fit_responses = {
 
 #define OF_COMPATIBLE                                                                                                  \
 	OF_OPEN_MODELS, .id = {.bytes_max = 64}, .user_bytes_max = 64, .signatures = FIT_SIGNATURES_GEMINI,            \
-			.is_proxy = true
+		.is_proxy = true
 
 const struct fit_rules fit_compatible = {OF_COMPATIBLE};
 

@@ -12,8 +12,7 @@
 enum { ADMIN_BODY_BYTES = 65536 };
 
 #define ADMIN_ROUTE(method, path, action, handler)                                                                     \
-	method, SLICE_INIT(path), ACCESS_ADMIN, action,                                                                \
-		.handle = handler,                                                                                     \
+	method, SLICE_INIT(path), ACCESS_ADMIN, action, .handle = handler,                                             \
 		.body_bytes_max = (method) == HTTP_GET || (method) == HTTP_DELETE ? 0 : ADMIN_BODY_BYTES
 
 #define ADMIN_PAGE(path, action, printer) ADMIN_ROUTE(HTTP_GET, path, action, page_print), .print = printer

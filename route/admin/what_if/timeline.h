@@ -8,7 +8,7 @@ struct timeline { /* zeroed: empty */
 	struct moment {
 		uint64_t at_ns, number;
 		void *item;
-	} * moments;
+	} *moments;
 	size_t count, capacity;
 	uint64_t added;
 };

@@ -470,10 +470,8 @@ static void handle(struct request *request)
 }
 
 #define ROUTE(method, path, body_bytes_max, what)                                                                      \
-	{                                                                                                              \
-		method, SLICE_INIT("/v1/conversations" path), ACCESS_KEY, SCOPE_RESPONSES, body_bytes_max,             \
-			.verb = (what), .handle = handle                                                               \
-	}
+	{method, SLICE_INIT("/v1/conversations" path), ACCESS_KEY, SCOPE_RESPONSES, body_bytes_max, .verb = (what),    \
+		.handle = handle}
 
 const struct route page_conversations_routes[] = {
 	ROUTE(HTTP_POST, "", ITEMS_BYTES_MAX, CREATE),

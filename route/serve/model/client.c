@@ -126,10 +126,8 @@ static void on_head(struct request *request)
 static const struct route routes[] = {API_ROWS(ROUTE){0}};
 
 #define GEMINI_ROUTE(method, api, scope)                                                                               \
-	{                                                                                                              \
-		HTTP_POST, SLICE_INIT("/v1beta/models/**:" method), ACCESS_KEY, scope,                                 \
-			.subject = api, .begin = on_head, .handle = on_body_end, .dialect = &dialect_gemini            \
-	}
+	{HTTP_POST, SLICE_INIT("/v1beta/models/**:" method), ACCESS_KEY, scope, .subject = api, .begin = on_head,      \
+		.handle = on_body_end, .dialect = &dialect_gemini}
 
 /* Google's methods that have no API of their own. */
 static const struct route gemini_routes[] = {

@@ -20,7 +20,7 @@ struct reconcile_account {
 	struct served_model {
 		struct slice id, upstream;
 		struct slice credential; /* NULL data: any */
-	} * models;
+	} *models;
 	size_t model_count;
 	struct config_memory memory;
 };

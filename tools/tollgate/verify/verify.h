@@ -56,7 +56,7 @@ struct verify_target {
 	struct verify_upstream {
 		struct verify_upstream *next;
 		const char *credential, *model; /* an empty credential is any */
-	} * upstreams;
+	} *upstreams;
 	enum verify_api own_api;                                   /* the nearest to the provider's */
 	uint64_t context_tokens, output_tokens, idle_ms, total_ms; /* 0: not known, or not set */
 	bool chats, has_tools, has_parallel_tools, has_forced_tools, reasons, has_cache_rate;

@@ -6,12 +6,10 @@
 #include "route/serve/request/unpriced.h"
 
 #define GAP_ROW(member, what, setting)                                                                                 \
-	{                                                                                                              \
-		SLICE_INIT(member),                                                                                    \
-			SLICE_INIT("This virtual key has a budget, and this model has no price for that " what         \
-				   ". Leave out '" member "', or ask the gateway's operator to set " setting "."),     \
-			setting                                                                                        \
-	}
+	{SLICE_INIT(member),                                                                                           \
+		SLICE_INIT("This virtual key has a budget, and this model has no price for that " what                 \
+			   ". Leave out '" member "', or ask the gateway's operator to set " setting "."),             \
+		setting}
 
 static const struct {
 	struct slice member, message;

@@ -25,15 +25,11 @@ enum {
 };
 
 /* limit_refuse_unbounded() completes these messages. */
-#define UNBOUNDED(text)                                                                                                \
-	{                                                                                                              \
-		.status = 400, .code = SLICE_INIT("unbounded_input"), .message = SLICE_INIT(text)                      \
-	}
+#define UNBOUNDED(text) {.status = 400, .code = SLICE_INIT("unbounded_input"), .message = SLICE_INIT(text)}
 #define REFUSAL(code_, text)                                                                                           \
-	{                                                                                                              \
-		.status = 400, .code = SLICE_INIT(code_),                                                              \
-		.message = SLICE_INIT("This virtual key has a budget, and " text ", or use a key without a budget.")   \
-	}
+	{.status = 400,                                                                                                \
+		.code = SLICE_INIT(code_),                                                                             \
+		.message = SLICE_INIT("This virtual key has a budget, and " text ", or use a key without a budget.")}
 
 const struct api_error side_provider_tool = UNBOUNDED(
 	"nothing limits the input from a tool that the provider runs, such as web search. Leave the tool out");

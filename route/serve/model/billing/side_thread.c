@@ -9,11 +9,11 @@
 #include "route/content/stored/stored_content.h"
 
 #define REFUSAL(reason)                                                                                                \
-	{                                                                                                              \
-		.status = 400, .code = SLICE_INIT("thread_unsupported_request"), .param = SLICE_INIT("thread"),        \
+	{.status = 400,                                                                                                \
+		.code = SLICE_INIT("thread_unsupported_request"),                                                      \
+		.param = SLICE_INIT("thread"),                                                                         \
 		.details = SLICE_INIT("{\"error_code\":\"thread_unsupported_request\"}"),                              \
-		.message = SLICE_INIT(reason " Send the whole conversation, without 'thread'.")                        \
-	}
+		.message = SLICE_INIT(reason " Send the whole conversation, without 'thread'.")}
 
 const struct api_error thread_under_budget = REFUSAL("A budget or a balance cannot reserve for a thread's history.");
 static const struct api_error masked = REFUSAL("Personal data cannot be masked in a thread.");
