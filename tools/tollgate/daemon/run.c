@@ -40,7 +40,6 @@
 #include "tools/tollgate/config/listener_url.h"
 #include "tools/tollgate/editor/editor.h"
 #include "tools/tollgate/config/run_config.h"
-#include "tools/tollgate/daemon/missing_region.h"
 #include "tools/tollgate/daemon/run_seccomp.h"
 #include "tools/tollgate/daemon/run_watch.h"
 
@@ -157,20 +156,6 @@ static void on_shard_started(void *context)
 	sem_post(&((struct run *)context)->started);
 }
 
-/* An upgrade stops if the running process still serves what this one would not. A start has nothing to keep. */
-static int check_stored_region(struct run *run, char *why, size_t why_bytes)
-{
-	/* The tenancy's configuration cannot change before the shards start. */
-	const struct settings_ref *config = tenancy_config(node_gateway(run->node)->services.tenancy);
-
-	if (!missing_region_matters(config->settings, config->tenants, why, why_bytes))
-		return 0;
-	if (run->control.takes_over && !run->control.inherits_no_region)
-		return -EINVAL;
-	run_say(&run->config, LOG_WARN, "tollgate: warning: %s", why);
-	return 0;
-}
-
 static int open_node(struct run *run, struct settings *settings, char *why, size_t why_bytes)
 {
 	struct node_options options = {.name = run->name,
@@ -206,8 +191,6 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	options.accounts = run->control.accounts;
 	options.inherits_accounts = run->control.inherits_accounts;
 	rc = node_open(&run->node, &options, why, why_bytes);
-	if (rc == 0)
-		rc = check_stored_region(run, why, why_bytes);
 	if (rc == 0)
 		rc = control_listen(&run->control, settings, why, why_bytes);
 	if (rc == 0)
