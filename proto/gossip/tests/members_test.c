@@ -335,7 +335,7 @@ static void restart_as(struct core *core, const char *version)
 {
 	if (core->gossip)
 		core_crash(core, 1000);
-	strcpy(core->identity.version, version);
+	snprintf(core->identity.version, GOSSIP_NAME_BYTES, "%s", version);
 	core_start(core);
 }
 
@@ -396,7 +396,7 @@ static void a_member_that_was_saved_as_outdated_holds_up_no_start(void **state)
 	run_ms(state, 4000);
 	assert_string_equal(gossip_member(cores->gossip, old->identity.id)->is.version, OUTDATED);
 	assert_true(gossip_recovered(cores->gossip));
-	strcpy(old->identity.version, GOSSIP_OLDEST_RELEASE);
+	snprintf(old->identity.version, GOSSIP_NAME_BYTES, "%s", GOSSIP_OLDEST_RELEASE);
 	network_start(*state);
 	run_ms(state, 4000);
 	assert_agreed(*state);

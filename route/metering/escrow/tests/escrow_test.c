@@ -195,7 +195,7 @@ static void an_outdated_node_cannot_be_forfeited_while_it_runs(void **)
 	const struct escrow_rehome rehome = {.to = nodes->core->identity.id, .lost = old->identity.id, .forfeit = true};
 
 	lose(&nodes[1]);
-	strcpy(old->identity.version, "0.6.0");
+	snprintf(old->identity.version, GOSSIP_NAME_BYTES, "%s", "0.6.0");
 	core_start(old);
 	run_ms(30000);
 	assert_int_equal(gossip_member(nodes->core->gossip, rehome.lost)->state, GOSSIP_DEAD);
