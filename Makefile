@@ -135,6 +135,8 @@ warnings := -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wvla
 warnings += $(if $(filter bookworm trixie,$(shell tools/build/setup/system 2>/dev/null)),-Werror -Wno-error=deprecated-declarations)
 # gcc counts a cut snprintf as a fault, wherever inlining shows it the size; here cutting is what snprintf is for.
 warnings += $(if $(clang),,-Wno-format-truncation)
+# clang holds C to a rule of C++ against arithmetic with enums, but here enums are the constants.
+warnings += $(if $(clang),-Wno-enum-enum-conversion -Wno-enum-float-conversion)
 warnings_c := $(warnings) -Wmissing-prototypes -Wstrict-prototypes
 defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
 # Only Debian 12 has llhttp's sources. Later systems have a library, without the SIMD scans.
@@ -261,7 +263,7 @@ UNITY ?= $(if $(CONFIG_LTO)$(PROFILE_COUNTS),n,y)
 ungrouped := $(addprefix $B/,route/content/semantic/bert.o route/content/semantic/product.o \
 	tools/tollgate/commands/features.o tools/tollgate/commands/version.o core/version.o) $(filter $(objs),$(extra_objs) $(sim_objs))
 # These call what the simulation has no twin of, so it must not get them along with their neighbours.
-ungrouped += $(addprefix $B/,core/ring/% store/disk_watch.o store/succession.o route/gateway/handover.o)
+ungrouped += $(addprefix $B/,core/ring/% store/succession.o route/gateway/handover.o)
 # Calls use these parts of the settings, so they are optimised more than their neighbours.
 read_by_calls := $(patsubst %,$B/route/settings/%.o,models networks prices proxy rates template_syntax text)
 ungrouped += $(read_by_calls)

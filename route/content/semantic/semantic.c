@@ -267,7 +267,7 @@ static void run(struct offload_job *offload)
 	struct semantic *semantic = job->semantic;
 	struct semantic_thread *thread = &semantic->threads[thread_of(job)];
 	struct semantic_workspace *workspace;
-	struct terms terms;
+	struct terms terms = {};
 	struct semantic_search search = search_of(job, &terms);
 
 	assert_on_shard(thread->queue.shard);
