@@ -87,7 +87,7 @@ static void print_part(const struct schema *schema, enum use use, struct text *y
 /* Whether schema_print_members() may print null for the field. */
 static bool may_be_unset(const struct schema_field *field)
 {
-	if (field->required || field->fallback)
+	if (field->required || (field->fallback && !schema_has_auto(field)))
 		return false;
 	return field->type >= SCHEMA_BOOL && field->type <= SCHEMA_ENUM ? field->absent < field->min : true;
 }
@@ -104,14 +104,17 @@ static void print_scalar(const struct schema_field *field, enum use use, struct 
 {
 	static const char *const types[SCHEMA_PARSED + 1] = {
 		[SCHEMA_BOOL] = "boolean", [SCHEMA_INTEGER] = "integer", [SCHEMA_DECIMAL] = "number"};
+	const bool takes_auto = use != USE_SHOWN && schema_has_auto(field);
 
+	text_string(yaml, takes_auto ? "{$or: [{$is: " : "");
 	print_choice(field->names, types[field->type] ? types[field->type] : "string", yaml);
 	if (use == USE_SHOWN ? may_be_unset(field) : !field->required)
 		text_literal(yaml, " | null");
-	if (use == USE_SHOWN || (field->type != SCHEMA_INTEGER && field->type != SCHEMA_DECIMAL))
-		return;
-	print_bound(", minimum: ", field, field->min, yaml);
-	print_bound(", maximum: ", field, field->max, yaml);
+	if (use != USE_SHOWN && (field->type == SCHEMA_INTEGER || field->type == SCHEMA_DECIMAL)) {
+		print_bound(", minimum: ", field, field->min, yaml);
+		print_bound(", maximum: ", field, field->max, yaml);
+	}
+	text_string(yaml, takes_auto ? "}, =" SCHEMA_AUTO "]}" : "");
 }
 
 static void print_collection(const struct schema_field *field, enum use use, struct text *yaml)

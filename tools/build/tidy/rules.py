@@ -39,8 +39,6 @@ WEIGHTS = "route/routing/auto/score_weights.h"
 PROCESS_STATE = {
     # A handler of signals has no parameter for the files that are mapped.
     "store/disk_maps.c",
-    # Its threads live as long as the process.
-    "store/disk_watch.c",
     # Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
     "proto/pii/pattern_sets.c",
     # It indexes the embedded catalog once, before main(). After that, it is only read.

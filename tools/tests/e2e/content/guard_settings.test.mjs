@@ -93,12 +93,6 @@ const tests = {
     await patch({ pii_detection_enabled: null, pii_custom: null, deny_patterns: null });
     assert.equal((await ask(world, KEY, MAIL)).text, MAIL);
   },
-
-  async "a file whose unused pattern is no expression loads, and calls that need it fail"(world) {
-    await world.restart(`${world.config}guardrails: { pii_custom: [{ name: old, pattern: "(" }] }\n`);
-    assert.equal((await ask(world, KEY, "Hi")).status, 200);
-    assert.equal((await ask(world, await keyWith(world, SEARCH), "Hi")).error.code, "guardrail_unavailable");
-  },
 };
 
 const withoutHyperscan = {

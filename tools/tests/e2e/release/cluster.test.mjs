@@ -6,6 +6,7 @@ import { CHAT, call, expectSound } from "../support/generations.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { clusterBooks, sharesConfiguration, withRecordedCluster } from "./clusters.mjs";
 import { RELEASES, assertKept, readLines, recorded } from "./recordings.mjs";
+import { respelled } from "./respell.mjs";
 import { ASKED_AT, ask } from "./stores.mjs";
 
 const statusOf = async (node, secret) =>
@@ -37,7 +38,7 @@ export const suites = Object.keys(RELEASES)
           const { nodes } = cluster,
             { key, revoked, books } = JSON.parse(fs.readFileSync(recorded(release, "cluster.json")));
           const [views, calls] = ["views", "calls"].map((name) =>
-            sharesConfiguration(release) ? readLines(release, `cluster-${name}.jsonl`) : [],
+            sharesConfiguration(release) ? respelled(release, readLines(release, `cluster-${name}.jsonl`)) : [],
           );
           for (const node of nodes) {
             await until(

@@ -45,6 +45,7 @@ export async function openRecording(build, release, name) {
   world.setClock(ASKED_AT);
   if (fs.existsSync(recorded(release, "tollgate.yaml"))) {
     world.config = fs.readFileSync(recorded(release, "tollgate.yaml"), "utf8");
+    world.config = world.config.replace(/^webhooks:/m, "private_networks:"); // as the upgrade steps ask
     await addPeers(world, recorded(release, "provider.json"));
   }
   return world;

@@ -91,7 +91,7 @@ async function open(build) {
   const echo = await startEcho(),
     kinds = { chat: "openai_compatible", messages: "anthropic", responses: "openai" };
   const world = await openToRestart(build, {
-    extra: "webhooks: { allow: [127.0.0.1] }\n",
+    extra: "private_networks: { allow: [127.0.0.1] }\n",
     extraProviders: joined(
       NAMES,
       (name) =>
