@@ -178,4 +178,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 4b3ed1a5a628eb5b
+# Checksum of the chart and this file: 9564d2f8bd2b0628

@@ -143,4 +143,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: c233a2e20203fa3a
+# Checksum of the chart and this file: 6f878c2cd0aa3d61

@@ -177,4 +177,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: 554bf2ed2386dacd
+# Checksum of the chart and this file: cb6781ee1ae16b44

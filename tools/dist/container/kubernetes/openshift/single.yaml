@@ -142,4 +142,4 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
-# Checksum of the chart and this file: beffeaac182aba76
+# Checksum of the chart and this file: 9027e64d72f447e8
