@@ -205,6 +205,8 @@ static void all_of_meta_is_replicated(void **)
 		struct object sides[2];
 		char row[256];
 
+		if (tenant_meta_schema.fields[i].former) /* no row is written with it */
+			continue;
 		snprintf(row, sizeof(row), ROW("%s\"%s\":1", ""),
 			strcmp(name, "secret_sha256") == 0 ? "" : "\"secret_sha256\":1,", name);
 		create_on_both(sides, KEY, row);
