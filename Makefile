@@ -181,7 +181,8 @@ common += -flto=auto
 links += -flto=auto -O3
 endif
 
-c_flags := -std=c23 $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
+# Every source has countof(), as it has sizeof.
+c_flags := -std=c23 $(warnings_c) $(defines) $(common) $(includes) -include stdcountof.h -include $(autoconf_h) $(CFLAGS)
 # Debian's Abseil includes <ciso646>, which has a #warning since C++20.
 cc_flags := -std=c++23 $(warnings) -Wno-cpp $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
 # The parser's generated sources are built as they come, without our warnings.

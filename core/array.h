@@ -2,7 +2,6 @@
 #ifndef CORE_ARRAY_H
 #define CORE_ARRAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

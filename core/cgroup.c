@@ -3,7 +3,6 @@
 #include "core/cgroup.h"
 
 #include <limits.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>

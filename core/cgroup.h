@@ -5,7 +5,6 @@
 #ifndef CORE_CGROUP_H
 #define CORE_CGROUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { CGROUP_SHIFT_MAX = 4 };

@@ -6,7 +6,6 @@
 #define CORE_LATEST_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <string.h>
 
 static inline void latest_write(atomic_bool *busy, void *shared, const void *value, size_t bytes)

@@ -1,7 +1,6 @@
 #include "core/metrics_print.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 
 /* Upper bounds of the buckets shown, in microseconds; the histograms themselves are finer. */
 static const uint64_t bounds_us[] = {10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 25000, 50000, 100000, 250000,

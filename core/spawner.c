@@ -6,7 +6,6 @@
 #include "core/shard_pause.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #include "route/serve/batches/job.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { ROWS_MAX = 2 * (1 + BATCH_FILES_MAX), RESERVED_NUSD = 1000 };
 

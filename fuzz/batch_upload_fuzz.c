@@ -5,7 +5,6 @@
  *
  * An input: a byte of choices, a byte that seeds the pieces, then the body. A form's boundary is "b".
  */
-#include <stdcountof.h>
 
 #include "fuzz/fixture.h"
 #include "route/serve/batches/intake.h"

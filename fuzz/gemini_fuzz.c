@@ -5,7 +5,6 @@
  *
  * An input: a byte that chooses the method, a byte of choices, then the document.
  */
-#include <stdcountof.h>
 
 #include "core/arena_text.h"
 #include "fuzz/document.h"

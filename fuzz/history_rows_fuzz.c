@@ -11,7 +11,6 @@
 #include "store/spend.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { LIMIT = 3 };
 

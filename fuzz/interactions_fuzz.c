@@ -2,7 +2,6 @@
  * Fuzzes the layer of Google's Interactions API. A request that is not refused must become JSON within its bound, for
  * the Responses API and then for providers. The same bytes are also reshaped as a response, and as events.
  */
-#include <stdcountof.h>
 
 #include "core/arena_text.h"
 #include "fuzz/document.h"

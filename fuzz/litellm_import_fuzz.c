@@ -12,7 +12,6 @@
 #include "tools/tollgate/import/import.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { INPUT_BYTES_MAX = 4096, REQUESTS_MAX = 200 /* a list may claim a billion pages */ };
 

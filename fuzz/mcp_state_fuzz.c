@@ -7,7 +7,6 @@
 #include "route/serve/mcp/seal.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 #define MASTER_KEY "a-master-key-for-fuzzing"
 

@@ -2,7 +2,6 @@
  * Fuzzes the repairs of whole answers that pass. Repairing surrogates leaves JSON as it is; repairing calls gives JSON
  * that needs no more repair. An input is the document. chat_fuzz.c has the calls of streams.
  */
-#include <stdcountof.h>
 
 #include "fuzz/document.h"
 #include "proto/llm/repair/passthrough.h"

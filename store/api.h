@@ -2,8 +2,6 @@
 #ifndef STORE_API_H
 #define STORE_API_H
 
-#include <stdbool.h>
-
 enum api {
 	API_CHAT_COMPLETIONS,
 	API_COMPLETIONS,

@@ -5,7 +5,6 @@
 #ifndef STORE_COST_ITEMS_H
 #define STORE_COST_ITEMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Receipts store these numbers, so a new kind goes at the end. */

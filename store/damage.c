@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdcountof.h>
 #include <stdio.h>
 
 #include "core/why.h"

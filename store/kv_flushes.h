@@ -3,7 +3,6 @@
 #define STORE_KV_FLUSHES_H
 
 #include <rocksdb/c.h>
-#include <stdbool.h>
 
 #ifdef __cplusplus
 extern "C" {

@@ -9,7 +9,6 @@
 #define STORE_KV_MARK_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,5 @@
 #include "tls/fitness.h"
 
-#include <stdcountof.h>
-
 #include "tls/der.h"
 
 #include <wolfssl/options.h>

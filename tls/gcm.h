@@ -6,8 +6,6 @@
 #ifndef TLS_GCM_H
 #define TLS_GCM_H
 
-#include <stdbool.h>
-
 /* The library has routines for AES-NI, for VAES with AVX2, and for VAES with AVX-512. */
 enum tls_gcm_width { TLS_GCM_ONE_BLOCK, TLS_GCM_TWO_BLOCKS, TLS_GCM_FOUR_BLOCKS, TLS_GCM_WIDEST = TLS_GCM_FOUR_BLOCKS };
 

@@ -6,7 +6,6 @@
 #include "tls/secret.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

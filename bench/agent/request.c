@@ -4,7 +4,6 @@
  */
 #include <assert.h>
 #include <err.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #include "bench/agent/traffic.h"

@@ -1,7 +1,6 @@
 /* See words.h. */
 #include "bench/agent/words.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { SHORT_WORDS = 20, PATTERNS_MAX = 10 };

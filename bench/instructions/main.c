@@ -4,7 +4,6 @@
  * the difference in instructions by the difference in units.
  */
 #include <err.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <valgrind/callgrind.h>

@@ -5,7 +5,6 @@
 #ifndef BENCH_LOADGEN_HTTP_TLS_H
 #define BENCH_LOADGEN_HTTP_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

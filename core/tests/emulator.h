@@ -2,7 +2,6 @@
 #ifndef CORE_TESTS_EMULATOR_H
 #define CORE_TESTS_EMULATOR_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 static inline bool is_emulated(void)

@@ -4,7 +4,6 @@
 #include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <wchar.h>
 #include <cmocka.h>
 

@@ -3,7 +3,6 @@
  * most 1 % of the budget is written off. That comes back when the victims do. No two nodes mint at once, and audit.c
  * checks P1 throughout.
  */
-#include <stdcountof.h>
 
 #include "fuzz/cluster/audit.h"
 #include "route/metering/escrow/internal.h"

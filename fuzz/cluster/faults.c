@@ -1,5 +1,4 @@
 /* The menu of faults that a storm draws from. */
-#include <stdcountof.h>
 
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"

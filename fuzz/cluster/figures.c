@@ -4,7 +4,6 @@
  */
 #include <limits.h>
 #include <math.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

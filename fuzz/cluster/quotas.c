@@ -4,8 +4,6 @@
  */
 #include "fuzz/cluster/quotas.h"
 
-#include <stdcountof.h>
-
 #include <sys/param.h>
 
 enum { KEY_METER = 1, TEAM_METER };

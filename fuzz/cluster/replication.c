@@ -1,5 +1,4 @@
 /* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of writes is the oracle. */
-#include <stdcountof.h>
 
 #include "fuzz/cluster/workload.h"
 #include "proto/gossip/tests/network.h"

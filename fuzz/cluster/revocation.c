@@ -6,7 +6,6 @@
 #include "fuzz/cluster/world.h"
 #include "route/control/tenancy/replication/replicator_internal.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { STEPS = 28, SECRETS_MAX = STEPS + 4, TEXT_BYTES = 160 };

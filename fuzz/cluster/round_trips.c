@@ -2,7 +2,6 @@
  * An agent's turn at a node that is far from the owner asks its run, its limits and its budgets at once (P24). What one
  * of them has granted goes back if the turn is not served.
  */
-#include <stdcountof.h>
 
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"

@@ -1,5 +1,4 @@
 /* How much of a budget the nodes hold: little under load (P14), and a standing share while nobody calls (P15). */
-#include <stdcountof.h>
 #include <sys/param.h>
 
 #include "fuzz/cluster/audit.h"

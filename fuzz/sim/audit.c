@@ -1,7 +1,6 @@
 /* See audit.h. */
 #include "fuzz/sim/audit.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

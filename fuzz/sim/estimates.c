@@ -1,8 +1,6 @@
 /* See estimates.h. */
 #include "fuzz/sim/estimates.h"
 
-#include <stdcountof.h>
-
 #include "fuzz/sim/agents.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/invoice.h"

@@ -1,8 +1,6 @@
 /* See focus.h. */
 #include "fuzz/sim/focus.h"
 
-#include <stdcountof.h>
-
 #include "core/kconfig.h"
 #include "fuzz/sim/agents.h"
 #include "fuzz/sim/audit.h"

@@ -1,8 +1,6 @@
 /* A hostile workspace: see hostile.h. */
 #include "fuzz/sim/hostile.h"
 
-#include <stdcountof.h>
-
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/bytes.h"
 

@@ -2,7 +2,6 @@
 #include "proto/http/client.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 const char *http_failure_name(enum http_failure failure)
 {

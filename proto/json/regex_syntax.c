@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum { GROUPS_MAX = 64, WIDTH_MAX = 1 << 20, CODE_POINT_MAX = 0x10ffff };
 

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <math.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { NODES_MAX = 4096, PATTERN_BYTES_MAX = 4096, PATTERNS_MEMORY_BYTES_MAX = 32 << 20, QUOTED_BYTES_MAX = 48 };

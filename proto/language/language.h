@@ -2,7 +2,6 @@
 #ifndef PROTO_LANGUAGE_LANGUAGE_H
 #define PROTO_LANGUAGE_LANGUAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #ifdef __cplusplus

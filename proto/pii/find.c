@@ -8,7 +8,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <pthread.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -1,8 +1,6 @@
 /* The name that a value is assigned to, as code, shells, YAML, JSON, XML and connection strings write it. */
 #include "proto/pii/internal.h"
 
-#include <stdcountof.h>
-
 #include <endian.h>
 
 /* Reads backwards from a value, no further than a stream keeps its context. */

@@ -1,5 +1,4 @@
 /* The deciders for numbers in groups: cards, social security numbers, phones and IBANs. */
-#include <stdcountof.h>
 
 #include "proto/pii/internal.h"
 

@@ -2,7 +2,6 @@
  * Keys in several parts, such as ID:SECRET. After a key's name, the value runs to its closing quote or to white space,
  * and all of it is hidden if a part looks random. It ends early at another value, which is found by itself.
  */
-#include <stdcountof.h>
 
 #include "proto/pii/internal.h"
 

@@ -7,7 +7,6 @@
 
 #include <assert.h>
 #include <math.h>
-#include <stdcountof.h>
 
 enum { KEY_BYTES_MIN = 20, SAMPLE_BYTES = 96 };
 

@@ -19,7 +19,6 @@
 #include "route/settings/text.h"
 
 #include <endian.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { STATUS_FIRST_BYTES = 16384, STATUS_MAX_BYTES = 64 << 20 };

@@ -2,7 +2,6 @@
 #ifndef ROUTE_GATEWAY_SOCKETS_H
 #define ROUTE_GATEWAY_SOCKETS_H
 
-#include <stdbool.h>
 #include <sys/un.h>
 
 /* In place of a listener's number: where retired processes relay requests (proto/http/server_relay.h). */

@@ -1,7 +1,5 @@
 #include "route/gateway/unserved.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/serve/request/respond.h"

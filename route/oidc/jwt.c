@@ -4,7 +4,6 @@
 #include "core/base64.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 /* Neither `none` nor HMAC: a public key would do as the secret of the latter (RFC 8725 section 2.1). */
 static const struct jwt_algorithm algorithms[] = {

@@ -1,7 +1,5 @@
 #include "route/oidc/key_claims.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "proto/json/json.h"

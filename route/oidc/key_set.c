@@ -4,7 +4,6 @@
 #include "core/base64.h"
 #include "tls/entropy.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <wolfssl/options.h>

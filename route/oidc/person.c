@@ -1,7 +1,5 @@
 #include "route/oidc/person.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/text.h"
 #include "route/oidc/jwt.h"

@@ -1,8 +1,6 @@
 /* Google's Application Default Credentials (AIP-4110): a file of one of four types, or the metadata server. */
 #include "route/provider_auth/source.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/kconfig.h"

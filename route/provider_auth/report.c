@@ -8,7 +8,6 @@
 #include "route/provider_auth/source.h"
 #include "tls/client.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { NAME_BYTES = 160 }; /* PROVIDER/CREDENTIAL */

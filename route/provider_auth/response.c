@@ -4,7 +4,6 @@
 #include "core/clock.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { CODE_BYTES_MAX = 40, LIFE_MAX_S = 366 * 86400, SECONDS_DIGITS_MAX = 12 };

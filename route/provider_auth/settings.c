@@ -1,8 +1,6 @@
 /* The settings that a token exchange depends on: see token_exchange.h. */
 #include "route/provider_auth/token_exchange.h"
 
-#include <stdcountof.h>
-
 #include "route/settings/identity.h"
 
 #define OWN(member) offsetof(struct credential_settings, member)

@@ -7,7 +7,6 @@
 #include "route/settings/tables.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 

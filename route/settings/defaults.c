@@ -1,5 +1,4 @@
 /* Sorts a model's `defaults` into the fields that every dialect can express and those specific to its provider. */
-#include <stdcountof.h>
 
 #include "core/config_json.h"
 #include "core/glob.h"

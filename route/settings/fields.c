@@ -2,7 +2,6 @@
 
 #include "route/settings/tables.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 #include <xxhash.h>
 

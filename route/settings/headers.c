@@ -5,7 +5,6 @@
 #include "route/settings/text.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 #include <strings.h>
 
 /* Who a header is sent to. */

@@ -6,7 +6,6 @@
 #include "route/settings/tables.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 #define SERVICE_TIMEOUT_NS (10 * NS_PER_S)
 enum { ENTITIES_MAX = 128, IDENTITY_BYTES_MAX = 16384 };

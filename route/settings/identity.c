@@ -1,8 +1,6 @@
 /* A credential's `identity`: its table, and which fields go with which source. Nothing here reads a file. */
 #include "route/settings/identity.h"
 
-#include <stdcountof.h>
-
 #include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/tables.h"

@@ -6,7 +6,6 @@
 #ifndef ROUTE_SETTINGS_MEANING_H
 #define ROUTE_SETTINGS_MEANING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct catalog_source;

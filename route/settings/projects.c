@@ -5,7 +5,6 @@
 #include "route/settings/identity.h"
 #include "route/settings/text.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { URL_BYTES_MAX = 2048, PATH_BYTES_MAX = 1024, PREFIX_BYTES_MAX = 65 /* a name and "_" */ };

@@ -6,7 +6,6 @@
 #include "route/settings/tables.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 static bool check_sink_url(struct slice text)
 {

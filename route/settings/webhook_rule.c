@@ -5,7 +5,6 @@
 #include "route/settings/text.h"
 
 #include <netdb.h>
-#include <stdcountof.h>
 
 enum { NAT64_IPV4_AT = 12 };
 

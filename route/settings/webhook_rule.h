@@ -5,7 +5,6 @@
 #include "core/config_values.h"
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
 struct resolve_query;

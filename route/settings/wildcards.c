@@ -2,7 +2,6 @@
  * A model whose id ends in "*" becomes ordinary models while the configuration is read, one for each name that the
  * catalog or the provider lists. So a request never creates a model, and their number has the usual bound.
  */
-#include <stdcountof.h>
 
 #include "route/providers/catalog/model_names.h"
 #include "route/settings/models.h"

@@ -2,7 +2,6 @@
 #ifndef ROUTE_TYPES_BUDGET_WINDOW_H
 #define ROUTE_TYPES_BUDGET_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum budget_window { BUDGET_DAILY, BUDGET_WEEKLY, BUDGET_MONTHLY, BUDGET_WINDOWS };

@@ -4,7 +4,6 @@
 
 #include "core/config_values.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cache_settings {

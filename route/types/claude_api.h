@@ -2,8 +2,6 @@
 #ifndef ROUTE_TYPES_CLAUDE_API_H
 #define ROUTE_TYPES_CLAUDE_API_H
 
-#include <stdbool.h>
-
 /* With the last one, Converse gets a call that InvokeModel has refused. */
 enum claude_api { CLAUDE_API_CONVERSE, CLAUDE_API_INVOKE, CLAUDE_API_TRY_INVOKE };
 

@@ -2,8 +2,6 @@
 #ifndef ROUTE_TYPES_CONNECTION_H
 #define ROUTE_TYPES_CONNECTION_H
 
-#include <stdbool.h>
-
 struct connection_settings {
 	char *name, *workspace, *provider, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */

@@ -10,7 +10,6 @@
 #include "route/types/url.h"
 #include "store/hook_report.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum guard_action { GUARD_REDACT, GUARD_BLOCK, GUARD_FLAG, GUARD_MASK };

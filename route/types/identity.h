@@ -2,8 +2,6 @@
 #ifndef ROUTE_TYPES_IDENTITY_H
 #define ROUTE_TYPES_IDENTITY_H
 
-#include <stdbool.h>
-
 struct named_value;
 struct proxy_rules;
 

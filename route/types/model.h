@@ -9,7 +9,6 @@
 #include "route/types/claude_api.h"
 #include "route/types/prompt_cache.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens is 1e6 pico-USD per token) */

@@ -2,7 +2,6 @@
 #ifndef ROUTE_TYPES_PERSONAL_KEY_H
 #define ROUTE_TYPES_PERSONAL_KEY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { PERSON_DIGEST_BYTES = 64 + 1 };

@@ -7,7 +7,6 @@
 
 #include "core/config_values.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct routing_preferences {

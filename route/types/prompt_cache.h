@@ -2,8 +2,6 @@
 #ifndef ROUTE_TYPES_PROMPT_CACHE_H
 #define ROUTE_TYPES_PROMPT_CACHE_H
 
-#include <stdbool.h>
-
 enum prompt_cache { PROMPT_CACHE_UNSET = -1, PROMPT_CACHE_OFF, PROMPT_CACHE_AUTO };
 
 /* The key's value wins. Neither a workspace nor a model is more specific than the other, so either may say no. */

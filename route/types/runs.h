@@ -2,7 +2,6 @@
 #ifndef ROUTE_TYPES_RUNS_H
 #define ROUTE_TYPES_RUNS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The bounds of each of a key's runs. */

@@ -15,7 +15,6 @@
 #include "route/types/runs.h"
 #include "route/types/webhook.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct limit_settings {

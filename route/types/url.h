@@ -2,7 +2,6 @@
 #ifndef ROUTE_TYPES_URL_H
 #define ROUTE_TYPES_URL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct upstream_url {

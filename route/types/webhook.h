@@ -2,8 +2,6 @@
 #ifndef ROUTE_TYPES_WEBHOOK_H
 #define ROUTE_TYPES_WEBHOOK_H
 
-#include <stdbool.h>
-
 /* A guarded webhook was set through the admin API and must obey webhook_rule.h. */
 enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED };
 

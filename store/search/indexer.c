@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 #include "store/search/segment.h"

@@ -2,7 +2,6 @@
 
 #include <endian.h>
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

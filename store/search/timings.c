@@ -1,7 +1,6 @@
 #include "store/search/timings.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -15,7 +15,6 @@
 #include "core/array.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

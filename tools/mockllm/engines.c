@@ -5,7 +5,6 @@
 #include "tools/mockllm/engines.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 enum { ANSWER_BYTES = 1024, BATCH_BYTES = 2048 };
 

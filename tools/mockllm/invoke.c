@@ -7,7 +7,6 @@
 #include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/rules.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #define BLOCKS "messages.*.content.*"

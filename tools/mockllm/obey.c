@@ -3,7 +3,6 @@
  * offered tools that the last message names, unless that has their results. A tool's parameter must have a type of
  * JSON Schema. With a prompt cache, the providers that cache unasked do so.
  */
-#include <stdcountof.h>
 
 #include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/select.h"

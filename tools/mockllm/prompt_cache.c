@@ -8,7 +8,6 @@
 #include <xxhash.h>
 
 #include <pthread.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -2,7 +2,6 @@
  * Responses that some real server sends and no specification describes, written out. An option of the model's name
  * chooses one. In these texts ' stands for a quote and ` for an escaped quote.
  */
-#include <stdcountof.h>
 
 #include "tools/mockllm/mock.h"
 

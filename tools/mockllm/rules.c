@@ -2,7 +2,6 @@
 #include "tools/mockllm/rules.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum { MESSAGE_BYTES = 400, QUOTED_BYTES = 100 };
 

@@ -5,7 +5,6 @@
 #include "tools/mockllm/rules.h"
 
 #include <regex.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #define LOOKAROUND "\\(\\?<?[=!]"

@@ -1,7 +1,5 @@
 #include "tools/mockllm/select.h"
 
-#include <stdcountof.h>
-
 static json_ref first_child(const struct json_parser *p, json_ref value)
 {
 	enum json_type type = json_type(p, value);

@@ -4,8 +4,6 @@
  */
 #include "tools/mockllm/vertex.h"
 
-#include <stdcountof.h>
-
 #include "tools/mockllm/rules.h"
 
 #include <xxhash.h>

@@ -1,6 +1,5 @@
 /* The clients. Each follows one order to its end, and sends every request to the node that the load balancer draws. */
 #include <assert.h>
-#include <stdcountof.h>
 
 #include "fuzz/cluster/everything/everything.h"
 #include "fuzz/sim/kinds/batch_formats.h"

@@ -3,7 +3,6 @@
  * majority survives, there are always three voters or more, and at most one node is destroyed. A cluster without
  * voters stays so, and keeps its disks and its one seed.
  */
-#include <stdcountof.h>
 
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"

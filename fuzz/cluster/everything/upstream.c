@@ -1,6 +1,5 @@
 /* The provider, which bills by the rules of fuzz/sim/invoice.h, and the billing system behind the top-ups. */
 #include <assert.h>
-#include <stdcountof.h>
 
 #include "fuzz/cluster/everything/everything.h"
 #include "fuzz/sim/invoice.h"

@@ -2,7 +2,6 @@
 #include "fuzz/sim/kinds/kinds.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 
 #include "core/kconfig.h"
 #include "fuzz/sim/bill.h"

@@ -1,5 +1,4 @@
 /* Packets, ring keys, membership and clocks. */
-#include <stdcountof.h>
 
 #include "proto/gossip/state.h"
 #include "proto/gossip/tests/fixture.h"

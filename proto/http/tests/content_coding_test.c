@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <sys/param.h>

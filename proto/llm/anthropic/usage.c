@@ -5,7 +5,6 @@
 #include "proto/llm/openai/openai.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <string.h>
 
 enum { ITEMS_MAX = 256, REFUSALS_MAX = 32 };

@@ -1,8 +1,6 @@
 /* The betas that Bedrock takes. They are those that Claude Code 2.1.358 and LiteLLM 1.115.1 send to it. */
 #include "proto/llm/bedrock/invoke.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 
 #define BETA_SAFEGUARDS "dangerous-tool-use-2026-09-03"

@@ -1,8 +1,6 @@
 /* See files.h. */
 #include "proto/llm/chat/files.h"
 
-#include <stdcountof.h>
-
 #include "core/base64.h"
 #include "proto/llm/chat/pdf.h"
 

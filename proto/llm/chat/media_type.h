@@ -2,8 +2,6 @@
 #ifndef PROTO_LLM_CHAT_MEDIA_TYPE_H
 #define PROTO_LLM_CHAT_MEDIA_TYPE_H
 
-#include <stdcountof.h>
-
 #include "core/slice.h"
 
 /* Judges by the file name's extension. NULL data: the extension is unknown. */

@@ -5,7 +5,6 @@
 #ifndef PROTO_LLM_CHAT_MODEL_TRAITS_H
 #define PROTO_LLM_CHAT_MODEL_TRAITS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Who made the model, whoever serves it. */

@@ -7,8 +7,6 @@
 #include "core/base64.h"
 
 #include <ctype.h>
-#include <stdalign.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 #define ZLIB_CONST

@@ -4,7 +4,6 @@
 
 #include "proto/llm/chat/way.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { USAGE_BYTES_PER_TOKEN = 4 }; /* of English and code, for estimates */

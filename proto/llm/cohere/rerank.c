@@ -6,7 +6,6 @@
 #include "proto/llm/openai/openai.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 /* Cohere counts a document once for each 500 tokens that it has with the query. A token has at least one byte. */

@@ -1,8 +1,6 @@
 /* Names, ids and other single values, the same for translated and passing requests. */
 #include "proto/llm/fit/internal.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/repair/judge.h"
 
 enum { HASH_BYTES = 6, SUFFIX_BYTES = 1 + 2 * HASH_BYTES, MADE_BYTES_MAX = 64 };

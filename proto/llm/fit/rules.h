@@ -2,8 +2,6 @@
 #ifndef PROTO_LLM_FIT_RULES_H
 #define PROTO_LLM_FIT_RULES_H
 
-#include <stdbool.h>
-
 /* The allowed form of tool names, call ids and the names of a tool's parameters. */
 struct fit_word_rule {
 	unsigned bytes_max;  /* 0: no limit */

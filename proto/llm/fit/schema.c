@@ -5,8 +5,6 @@
  */
 #include "proto/llm/fit/internal.h"
 
-#include <stdcountof.h>
-
 #include "core/json_write.h"
 
 enum {

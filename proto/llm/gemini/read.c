@@ -1,8 +1,6 @@
 /* Reads a request in normal form (client.h) into the form of a chat: its tools and options. */
 #include "proto/llm/gemini/client.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/reading.h"
 
 /* Reads the members of the object that r->field names. What has no row is dropped. */

@@ -4,8 +4,6 @@
  */
 #include "proto/llm/gemini/client.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/chat/reading.h"

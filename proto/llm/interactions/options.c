@@ -1,5 +1,4 @@
 /* Reads a rewritten request into the form of a chat, with what the Responses API has no words for. */
-#include <stdcountof.h>
 
 #include "proto/llm/interactions/interactions.h"
 

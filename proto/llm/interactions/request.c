@@ -1,8 +1,6 @@
 /* Writes a request to the Interactions API as one to the Responses API: all but its input. */
 #include "proto/llm/interactions/interactions.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/gemini/client.h"
 
 #define UNSUPPORTED SLICE("unsupported_feature")

@@ -1,8 +1,6 @@
 /* Writes the input of an interaction, which is a text, contents or steps, as the items of the Responses API. */
 #include "proto/llm/interactions/interactions.h"
 
-#include <stdcountof.h>
-
 #include "core/base64.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/gemini/client.h"

@@ -1,7 +1,5 @@
 #include "proto/llm/known/side_calls.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/tools.h"
 

@@ -7,8 +7,6 @@
 
 #include "store/api.h"
 
-#include <stdbool.h>
-
 struct known_usage {
 	enum api api;
 	const char *path; /* a dot leads into an object, or into each object of a list */

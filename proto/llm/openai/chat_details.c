@@ -9,8 +9,6 @@
  */
 #include "proto/llm/openai/chat.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 #include "proto/llm/chat/signature.h"
 

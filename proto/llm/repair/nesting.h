@@ -2,7 +2,6 @@
 #ifndef PROTO_LLM_REPAIR_NESTING_H
 #define PROTO_LLM_REPAIR_NESTING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct nesting {

@@ -8,7 +8,6 @@
 #include "route/metering/money/budget_report.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { WORK_A_PAGE = 1000 }; /* counts owners examined plus rows printed */

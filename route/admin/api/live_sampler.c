@@ -1,7 +1,5 @@
 #include "route/admin/api/live_sampler.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/serve/model/cache/cache.h"

@@ -8,7 +8,6 @@
 #include "route/serve/local/history.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { RECEIPTS_DEFAULT = 100, BUCKETS_WANTED = 200 };

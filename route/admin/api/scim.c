@@ -13,7 +13,6 @@
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/challenge.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { URL_BYTES = 2048, UNMATCHED_SHOWN = 10 };

@@ -1,7 +1,5 @@
 #include "route/admin/api/settings_from.h"
 
-#include <stdcountof.h>
-
 #include "core/json_write.h"
 #include "route/control/snapshot/snapshot.h"
 #include "route/control/tenancy/stored_section.h"

@@ -4,8 +4,6 @@
  */
 #include "route/admin/fanout/internal.h"
 
-#include <stdcountof.h>
-
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/serve/local/history.h"
 #include "route/serve/local/holder.h"

@@ -1,8 +1,6 @@
 /* See error_codes.h. The test docs/authorities compares these tables with the source. */
 #include "route/admin/openapi/error_codes.h"
 
-#include <stdcountof.h>
-
 #define AS_BEFORE NULL, NULL
 
 static const struct error_code of_requests[] = {

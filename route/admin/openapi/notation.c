@@ -5,7 +5,6 @@
 #include "core/json_write.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum word_kind { WORD_TYPE = 1, WORD_NULL = 2, WORD_LITERAL = 4, WORD_OTHER = 8 };
 

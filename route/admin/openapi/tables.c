@@ -2,8 +2,6 @@
  * notation.h. */
 #include "route/admin/openapi/notation.h"
 
-#include <stdcountof.h>
-
 #include "core/schema_value.h"
 #include "route/admin/api/receipt_query.h"
 #include "route/admin/openapi/error_codes.h"

@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <xxhash.h>
 
 /* Version 2 adds fields at the end of version 1, which has no flags, four baselines, and of a change only the patch. */

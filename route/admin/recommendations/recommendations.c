@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <math.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <xxhash.h>
 
 enum { RECEIPTS_MAX = 2000000, OPEN_MAX = 100 /* of a kind */, MONTH_DAYS = 30 };

@@ -4,7 +4,6 @@
 #include "route/metering/money/budget.h"
 
 #include <math.h>
-#include <stdcountof.h>
 
 enum { PACE_DAYS = 7, SPARE_PERCENT = 10, CENT_NUSD = 10000000, DATE_BYTES = 10 };
 enum { BEFORE_LIMIT_NUSD, BEFORE_FIRST_DAY, BEFORE_END_DAY };

@@ -1,7 +1,5 @@
 #include "route/admin/recommendations/rules_substitute.h"
 
-#include <stdcountof.h>
-
 #include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/allowed.h"
 

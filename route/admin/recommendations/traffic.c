@@ -7,7 +7,6 @@
 
 #include <assert.h>
 #include <math.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 /* Providers keep a prefix for five minutes, and only some calls are samples. */

@@ -7,8 +7,6 @@
  */
 #include "route/admin/what_if/what_if.h"
 
-#include <stdcountof.h>
-
 #include "route/control/tenancy/tenant_index.h"
 #include "route/settings/fields.h"
 

@@ -1,5 +1,4 @@
 /* Requests between nodes. The first node calls, and the second serves. */
-#include <stdcountof.h>
 
 #include "route/cluster/tests/world.h"
 

@@ -8,8 +8,6 @@
 
 #include "route/content/cache/key.h"
 
-#include <stdcountof.h>
-
 #include <wolfssl/options.h>
 
 #include <wolfssl/wolfcrypt/sha256.h>

@@ -1,8 +1,6 @@
 /* An entry's encoding: version, API, flags and finish, then numbers as varints, sized strings, and the response. */
 #include "route/content/cache/entry.h"
 
-#include <stdcountof.h>
-
 #include "core/pack.h"
 
 /* Each version adds a number. A node gets a miss for a version that it does not know. */

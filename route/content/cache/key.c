@@ -1,8 +1,6 @@
 /* The canonical form of a request's fields, and the keys that are made of it: see key.h. */
 #include "route/content/cache/canonical.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/chat.h"
 
 struct fields {

@@ -4,8 +4,6 @@
  */
 #include "route/content/cache/canonical.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/parts.h"
 #include "proto/llm/repair/nesting.h"

@@ -1,7 +1,5 @@
 #include "route/content/cache/playback.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 #include "core/buffer.h"
 #include "core/list.h"

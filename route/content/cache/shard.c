@@ -1,7 +1,6 @@
 /* A shard's part of the cache, and its metrics: see shard.h. */
 #include "route/content/cache/shard.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 struct cache_shard *cache_shard_open(void)

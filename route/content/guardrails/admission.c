@@ -1,8 +1,6 @@
 /* The guardrails that only allow or block: size, language, deny patterns and tools. Every level has to agree. */
 #include "route/content/guardrails/guard.h"
 
-#include <stdcountof.h>
-
 #include "core/glob_list.h"
 #include "core/kconfig.h"
 #include "core/utf8.h"

@@ -1,7 +1,5 @@
 #include "route/content/guardrails/codes.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/chat.h"
 #include "tls/hmac.h"
 

@@ -1,7 +1,6 @@
 #include "route/content/guardrails/keywords.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum { ENCODED_BYTES_MIN = 128 };
 

@@ -10,7 +10,6 @@
 #include "route/content/guardrails/summary_values.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum { COMMON_WORD_BYTES_MAX = 11 };
 enum { NAME_BYTES_MAX = 96 }; /* for a placeholder; a kind's name has at most 64 bytes */

@@ -12,7 +12,6 @@
 #define ROUTE_CONTENT_GUARDRAILS_QUOTA_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { GUARD_QUOTA_SERVICES = 16, GUARD_QUOTA_SECONDS = 64, GUARD_QUOTA_TEAM_SLOTS = 256 };

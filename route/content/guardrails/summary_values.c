@@ -6,7 +6,6 @@
 #include "route/content/guardrails/seal.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 /* ---- which texts are summaries ---- */
 

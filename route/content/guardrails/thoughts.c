@@ -13,7 +13,6 @@
 #include "route/content/guardrails/seal.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is simply encrypted */
 

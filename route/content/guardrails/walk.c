@@ -1,7 +1,5 @@
 #include "route/content/guardrails/walk.h"
 
-#include <stdcountof.h>
-
 #include "core/glob.h"
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/responses/responses.h"

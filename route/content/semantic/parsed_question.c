@@ -4,7 +4,6 @@
 #include "core/seeded_hash.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 enum { NO_VERB = CONCEPTS_MAX, DEFINITION_CONCEPTS_MAX = 4 };
 

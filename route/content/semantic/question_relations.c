@@ -2,8 +2,6 @@
  * compatible. */
 #include "route/content/semantic/question_vetoes.h"
 
-#include <stdcountof.h>
-
 #include "route/content/semantic/letters.h"
 
 /* A longer text has too many ways to be misread, so nothing may move in it. */

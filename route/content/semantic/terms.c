@@ -1,8 +1,6 @@
 /* Splits a text into words and literals. The words vote for a language, whose lexicon then classifies them. */
 #include "route/content/semantic/terms.h"
 
-#include <stdcountof.h>
-
 #include "core/seeded_hash.h"
 #include "route/content/semantic/letters.h"
 #include "route/content/semantic/stems.h"

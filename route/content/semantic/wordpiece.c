@@ -1,8 +1,6 @@
 /* One pass over the characters, which gathers a word at a time: see wordpiece.h. */
 #include "route/content/semantic/wordpiece.h"
 
-#include <stdcountof.h>
-
 #include "core/seeded_hash.h"
 #include "core/text.h"
 #include "core/utf8.h"

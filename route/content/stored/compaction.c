@@ -5,7 +5,6 @@
 #include "route/content/guardrails/summaries.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 /* What is sealed is the item's whole `encrypted_content`, as JSON. */
 static struct seal seal_of(const struct conversation *conversation)

@@ -4,7 +4,6 @@
 #include "core/ulid.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 bool conversation_object_is_own(struct slice id)
 {

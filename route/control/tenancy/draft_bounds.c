@@ -6,7 +6,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { VALUE_BYTES = TENANT_ROW_BYTES_MAX, NUMBER_BYTES = 24 };

@@ -1,8 +1,6 @@
 /* What a change may not do to references: see references.h. */
 #include "route/control/tenancy/draft.h"
 
-#include <stdcountof.h>
-
 #include "route/control/tenancy/references.h"
 
 enum { LIST_BYTES = TENANCY_MESSAGE_BYTES - 128, NAME_BYTES = 512 };

@@ -5,7 +5,6 @@
 #include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 static bool refuse_member(struct draft *d, struct slice code, const struct project_settings *project, unsigned index,

@@ -1,7 +1,5 @@
 #include "route/control/tenancy/references.h"
 
-#include <stdcountof.h>
-
 #include "core/glob.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/routing/deployments/model_index.h"

@@ -1,7 +1,5 @@
 #include "route/control/tenancy/row_exact.h"
 
-#include <stdcountof.h>
-
 #include "route/settings/tables.h"
 
 /*

@@ -1,7 +1,5 @@
 #include "route/control/tenancy/shard.h"
 
-#include <stdcountof.h>
-
 static const struct metrics_row rows[] = {
 	{"tollgate_lockouts_total", METRICS_COUNTER, "Addresses and unknown keys that were locked out.",
 		.offset = offsetof(struct tenancy_metrics, lockouts)},

@@ -1,8 +1,6 @@
 /* See shown_urls.h. This code edits JSON text, because the audit log holds settings in no other form. */
 #include "route/control/tenancy/shown_urls.h"
 
-#include <stdcountof.h>
-
 #define CUT SLICE("/…")
 
 static const struct url_place places[] = {

@@ -6,7 +6,6 @@
 #include "route/control/tenancy/retention/chosen.h"
 #include "route/control/tenancy/tables.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <xxhash.h>
 

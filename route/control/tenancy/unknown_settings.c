@@ -7,7 +7,6 @@
 #include "route/control/tenancy/tenant.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -6,7 +6,6 @@
 
 #include "route/control/tenancy/replaced.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_PROJECT};

@@ -8,7 +8,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 #include <xxhash.h>
 

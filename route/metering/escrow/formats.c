@@ -1,7 +1,5 @@
 #include "route/metering/escrow/formats.h"
 
-#include <stdcountof.h>
-
 enum { DAY_MAX = 49000, AMOUNTS_MAX = 10 }; /* a record's expiry, in seconds, has 32 bits */
 
 /* The offsets of the amounts that are sent. A 0 ends each list. */

@@ -7,7 +7,6 @@
  * home changes. The state is `unclaimed` before there is a home, `unreachable` while the acting one is down or unknown,
  * and `no_majority` at a home that reaches no majority of the voters.
  */
-#include <stdcountof.h>
 
 #include "core/json_write.h"
 #include "core/metrics_print.h"

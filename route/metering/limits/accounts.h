@@ -9,7 +9,6 @@
 #include "route/metering/money/share.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,5 @@
 #include "route/metering/limits/gauges.h"
 
-#include <stdcountof.h>
-
 #include "route/metering/limits/bind.h"
 #include "route/metering/money/budget_report.h"
 

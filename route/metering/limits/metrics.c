@@ -1,5 +1,4 @@
 /* The metrics of limits and budgets as Prometheus text. */
-#include <stdcountof.h>
 
 #include "route/metering/limits/limits.h"
 #include "route/metering/limits/unaccounted.h"

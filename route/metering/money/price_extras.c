@@ -1,8 +1,6 @@
 /* See price_extras.h. A key that occurs twice counts both times, because providers differ in which one they read. */
 #include "route/metering/money/price_extras.h"
 
-#include <stdcountof.h>
-
 #include "route/metering/money/price.h"
 
 /* A member with this key asks for the extra if it is a string with this prefix or, if there is no prefix, an object. */

@@ -13,7 +13,6 @@
 #include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -10,7 +10,6 @@
 #include "route/routing/deployments/peers.h"
 #include "route/control/access/lockout.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

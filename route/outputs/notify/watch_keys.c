@@ -5,7 +5,6 @@
 #include "route/control/tenancy/personal_use.h"
 #include "route/outputs/notify/alert.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -8,7 +8,6 @@
 #include "route/outputs/sinks/sender.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -23,7 +23,6 @@
 #include "store/receipt_reference.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>

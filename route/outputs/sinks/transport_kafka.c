@@ -6,7 +6,6 @@
 #include "core/why.h"
 
 #include <librdkafka/rdkafka.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

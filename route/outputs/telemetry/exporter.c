@@ -9,7 +9,6 @@
 #include "tls/client.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>

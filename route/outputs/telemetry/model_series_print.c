@@ -1,8 +1,6 @@
 /* The series of model_series.h as Prometheus text. */
 #include "route/outputs/telemetry/model_series.h"
 
-#include <stdcountof.h>
-
 #include "core/metrics_print.h"
 
 enum { BOUND_BYTES = 32 };

@@ -1,7 +1,5 @@
 #include "route/outputs/telemetry/otlp.h"
 
-#include <stdcountof.h>
-
 #include "core/version.h"
 #include "route/outputs/telemetry/protobuf.h"
 

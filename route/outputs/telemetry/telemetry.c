@@ -5,7 +5,6 @@
 #include "core/version.h"
 #include "route/outputs/telemetry/live_feed.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 struct telemetry *telemetry_open(struct slice node, unsigned shard_count)

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdio.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>

@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <stdcountof.h>
 #include <fnmatch.h>
 
 /* In these lists, "#" stands for a digit. */

@@ -5,7 +5,6 @@
 #include "route/providers/dialects/upstream.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 static const char *location_of(const struct provider_settings *provider)
 {

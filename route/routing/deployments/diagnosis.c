@@ -1,7 +1,5 @@
 #include "route/routing/deployments/diagnosis.h"
 
-#include <stdcountof.h>
-
 #include "core/text.h"
 
 #define FALL_BACK "Look at its status page, and give the models a fallback at another provider."

@@ -5,8 +5,6 @@
 #include "core/metrics.h"
 #include "store/receipt_fields.h"
 
-#include <stdbool.h>
-
 enum recent_count { RECENT_ATTEMPTS, RECENT_FAILED, RECENT_SERVED_ELSEWHERE, RECENT_COUNTS };
 
 /* A period has 2^36 ns, which is 69 s. So the current one and the four before it are about five minutes. */

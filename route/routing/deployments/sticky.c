@@ -1,7 +1,5 @@
 #include "route/routing/deployments/sticky.h"
 
-#include <stdcountof.h>
-
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
 

@@ -7,7 +7,6 @@
 #define ROUTE_ROUTING_QUEUE_BOARD_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { BOARD_ROW_BITS = 11, BOARD_ROW_SLOTS = 8 };

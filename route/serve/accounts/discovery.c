@@ -8,8 +8,6 @@
  */
 #include "route/serve/accounts/flow.h"
 
-#include <stdcountof.h>
-
 #include "core/json_write.h"
 #include "route/control/tenancy/keys.h"
 #include "route/settings/webhook_rule.h"

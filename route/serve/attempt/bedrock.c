@@ -1,7 +1,5 @@
 #include "route/serve/attempt/bedrock.h"
 
-#include <stdcountof.h>
-
 #include "core/log.h"
 #include "proto/llm/bedrock/invoke.h"
 #include "route/serve/attempt/client_headers.h"

@@ -1,7 +1,5 @@
 #include "route/serve/attempt/deployment_request.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/log.h"
 

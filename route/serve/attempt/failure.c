@@ -4,7 +4,6 @@
 #include "proto/http/client.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 static_assert((int)FAILURE_TOTAL_TIMEOUT == (int)HTTP_FAILURE_TOTAL_TIMEOUT, "the HTTP client's failures come first");
 

@@ -11,7 +11,6 @@
 #include "route/serve/request/route.h"
 
 #include <math.h>
-#include <stdcountof.h>
 
 enum { PATH_BYTES = 256, MESSAGE_BYTES = PATH_BYTES + 96 };
 

@@ -15,7 +15,6 @@
 #include "route/serve/attempt/token.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 /* If client and provider use the same API, a rejection of up to MEMBERS_BYTES_MAX keeps the provider's own fields. */
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024, REASON_WAIT_S = 2 };

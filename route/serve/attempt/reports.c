@@ -4,7 +4,6 @@
  * `choices[0].delta` of every chunk and take the answer's id from the first. So a report that comes before the answer
  * moves into its first chunk, and a later one passes as a chunk with an empty delta.
  */
-#include <stdcountof.h>
 
 #include "route/serve/attempt/internal.h"
 

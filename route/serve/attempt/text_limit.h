@@ -5,7 +5,6 @@
 #ifndef ROUTE_SERVE_ATTEMPT_TEXT_LIMIT_H
 #define ROUTE_SERVE_ATTEMPT_TEXT_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct attempt;

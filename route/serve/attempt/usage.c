@@ -10,7 +10,6 @@
 #include "route/metering/money/sale.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 /* A stream's events have the member in the message or the response that they are about. */

@@ -4,7 +4,6 @@
 #include "proto/llm/known/tools.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { CUSTOM_ID_BYTES_MAX = 4096 };
 

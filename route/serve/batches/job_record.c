@@ -4,7 +4,6 @@
 #include "route/metering/money/price.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 #include <xxhash.h>
 
 enum { ROW_VERSION = 1, FRAME_BYTES = 384 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYTES_MAX };

@@ -1,8 +1,6 @@
 /* Asks the hooks about a request or a response, one after the other: see guard.h. */
 #include "route/serve/call/guard_turn.h"
 
-#include <stdcountof.h>
-
 #include <sys/param.h>
 
 enum { FINDINGS_COST_FACTOR = 8 }; /* hiding what a service has found costs more than a search of the gateway's */

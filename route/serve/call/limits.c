@@ -10,7 +10,6 @@
 #include "route/serve/call/money_wait.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 /* ---- which limits apply: these return NULL when out of memory ---- */
 

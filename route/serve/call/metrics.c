@@ -5,7 +5,6 @@
 #include "store/receipt.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 
 static const char *class_label(unsigned index)
 {

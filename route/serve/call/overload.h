@@ -12,7 +12,6 @@
 #ifndef ROUTE_SERVE_CALL_OVERLOAD_H
 #define ROUTE_SERVE_CALL_OVERLOAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
  * Why a call failed, as its receipt reports it. A receipt holds no prompt and no answer, so words that may quote either
  * are kept only where the workspace stores both. A provider's words are never here, but with the stored content.
  */
-#include <stdcountof.h>
 
 #include "route/serve/call/shared.h"
 

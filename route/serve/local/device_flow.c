@@ -14,7 +14,6 @@
 
 #include <errno.h>
 #include <stdckdint.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { FORM_BYTES = 4096, ANSWER_BYTES = 2048, POLL_INTERVAL_S = 2, UNKNOWN_POLLS_A_MINUTE = 60 };

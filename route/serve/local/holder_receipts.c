@@ -1,8 +1,6 @@
 /* A holder's spend, runs and calls. The filter on key and user is never the client's to set, and nor is a cursor. */
 #include "route/serve/local/holder.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/oidc/person.h"

@@ -8,7 +8,6 @@
 #include "proto/json/arena.h"
 #include "route/control/tenancy/keys.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { FRAME_BYTES = 256 };

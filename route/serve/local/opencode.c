@@ -6,7 +6,6 @@
 #include "route/metering/money/price.h"
 #include "route/providers/dialects/dialect.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 /* opencode needs both limits to compact in advance, so a missing one for the output is its own default. */

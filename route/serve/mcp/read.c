@@ -9,7 +9,6 @@
 #include "store/sealed.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { BODY_BYTES_MAX = 16 * 1024 * 1024 };

@@ -6,7 +6,6 @@
 #include "route/serve/mcp_servers/exchange_internal.h"
 #include "route/serve/mcp_servers/sessions.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { INSTRUCTIONS_BYTES_MAX = 32 * 1024 };

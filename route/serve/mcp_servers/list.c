@@ -7,7 +7,6 @@
 #include "proto/mcp/members.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #define SCHEMA_TYPE "\"type\":\"object\""

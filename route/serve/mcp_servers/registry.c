@@ -5,7 +5,6 @@
 #include "route/serve/mcp_servers/subscribers.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 struct mcp_registry *mcp_registry_open(void)

@@ -9,7 +9,6 @@
 #include "route/serve/mcp_servers/sessions.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #define FINISH_NS NS_PER_S /* how long a stop waits for servers to end their sessions */

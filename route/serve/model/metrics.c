@@ -1,8 +1,6 @@
 /* What is counted and logged of a model call, and those metrics as Prometheus text. */
 #include "route/serve/model/steps.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/model/cache/cache.h"

@@ -1,8 +1,6 @@
 /* The metrics of the upstreams of HTTP routes. Calls are counted with those of all kinds, as the API `http`. */
 #include "route/serve/proxy/proxy.h"
 
-#include <stdcountof.h>
-
 #include "core/metrics_print.h"
 #include "route/control/snapshot/backends.h"
 

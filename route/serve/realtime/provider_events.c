@@ -4,8 +4,6 @@
  */
 #include "route/serve/realtime/session.h"
 
-#include <stdcountof.h>
-
 #include "proto/llm/chat/chat.h"
 #include "route/routing/deployments/allowed.h"
 

@@ -1,8 +1,6 @@
 /* Who calls: see authenticate.h. */
 #include "route/serve/request/authenticate.h"
 
-#include <stdcountof.h>
-
 #include "core/arena_text.h"
 #include "core/clock.h"
 #include "core/kconfig.h"

@@ -1,7 +1,5 @@
 #include "route/serve/request/own_credential.h"
 
-#include <stdcountof.h>
-
 #include "core/base64.h"
 #include "route/control/tenancy/keys.h"
 #include "route/providers/dialects/dialect.h"

@@ -10,7 +10,6 @@
 #include "route/serve/request/respond.h"
 #include "route/settings/text.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { GRANT_FIELDS_MAX = 3, FAILURES_MAX = 20, RESPONSE_BYTES_MAX = 1 << 16, MESSAGE_BYTES = 256 };

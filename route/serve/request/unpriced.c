@@ -1,8 +1,6 @@
 /* See unpriced.h. The models that were warned of are a set of hashes, to which shards only ever add. */
 #include "route/serve/request/unpriced.h"
 
-#include <stdcountof.h>
-
 #include <xxhash.h>
 
 enum { PROBES_MAX = 64 };

@@ -20,7 +20,6 @@
 #include "route/serve/residency/tunnel.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 
 enum { TRIES_MAX = 10, HEAD_FRAME_BYTES = 256, ANSWER_HEAD_BYTES_MAX = 1 << 16 };
 

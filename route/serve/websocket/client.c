@@ -5,7 +5,6 @@
 #include "route/serve/request/room.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 #define LIFE_NS (3600 * NS_PER_S)
 #define TICK_WITHOUT_PINGS_NS (15 * NS_PER_S)

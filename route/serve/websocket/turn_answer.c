@@ -6,7 +6,6 @@
 #include "proto/json/arena.h"
 
 #include <assert.h>
-#include <stdcountof.h>
 
 static struct turn *turn_of(struct http_inner *inner)
 {

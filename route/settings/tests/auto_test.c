@@ -4,7 +4,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>
 

@@ -1,8 +1,6 @@
 /* The introduction and the sections of docs/reference/configuration.md. The fields come from the schema tables. */
 #include "tools/generate/reference/configuration.h"
 
-#include <stdcountof.h>
-
 #include "route/settings/catalog.h"
 #include "route/settings/proxy.h"
 #include "route/settings/tables.h"

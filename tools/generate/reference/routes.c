@@ -1,7 +1,5 @@
 #include "tools/generate/reference/routes.h"
 
-#include <stdcountof.h>
-
 #include "route/providers/dialects/dialect.h"
 #include "route/providers/kinds/provider_kind.h"
 

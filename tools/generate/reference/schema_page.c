@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <ctype.h>
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 
 #include <assert.h>
 #include <glob.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/prctl.h>

@@ -2,7 +2,6 @@
 #include "tools/tests/clock/shared.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <sys/syscall.h>
 #include <time.h>
 

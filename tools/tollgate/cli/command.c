@@ -7,7 +7,6 @@
 #include <assert.h>
 #include <getopt.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

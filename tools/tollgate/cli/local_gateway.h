@@ -6,7 +6,6 @@
 #define TOOLS_TOLLGATE_CLI_LOCAL_GATEWAY_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #define CONFIGURATION_HERE "tollgate.yaml"
 #define CONFIGURATION_OF_HOST "/etc/tollgate/tollgate.yaml"

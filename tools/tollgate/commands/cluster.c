@@ -1,5 +1,4 @@
 /* `tollgate cluster`: the members as one node sees them, and the ways to move work off a node. */
-#include <stdcountof.h>
 
 #include "core/json_write.h"
 #include "tools/tollgate/cli/client.h"

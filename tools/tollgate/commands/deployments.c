@@ -4,7 +4,6 @@
 #include "tools/tollgate/cli/listing.h"
 
 #include <limits.h>
-#include <stdcountof.h>
 
 enum { TEST_TIMEOUT_S = 120 };
 

@@ -6,7 +6,6 @@
 #include "tools/tollgate/cli/table.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 static const struct table_column columns[] = {

@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>

@@ -1,7 +1,5 @@
 #include "tools/tollgate/commands/tenant_body.h"
 
-#include <stdcountof.h>
-
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/text.h"

@@ -6,7 +6,6 @@
 #include "tools/tollgate/cli/listing.h"
 #include "tools/tollgate/cli/table.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { TIMEOUT_S = 3600, LIMIT_DEFAULT = 20, LIMIT_MAX = 1000, ESCAPED_BYTES = 6, FRAME_BYTES = 1024 };

@@ -10,7 +10,6 @@
 #include "tools/tollgate/config/setting.h"
 
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { MEMORY_BYTES_MAX = 64 << 20, PATH_BYTES = 512, SHOWN_BYTES_MAX = 512 };

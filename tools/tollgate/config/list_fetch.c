@@ -9,7 +9,6 @@
 #include "tools/tollgate/config/list_auth.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

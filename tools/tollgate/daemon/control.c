@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>

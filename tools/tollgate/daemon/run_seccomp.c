@@ -10,7 +10,6 @@
 #include <linux/fs.h>
 #include <linux/sockios.h>
 #include <sched.h>
-#include <stdcountof.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>

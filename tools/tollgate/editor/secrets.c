@@ -9,7 +9,6 @@
 #include "tools/tollgate/config/encrypted.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <yaml.h>
 

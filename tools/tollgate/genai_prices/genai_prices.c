@@ -6,7 +6,6 @@
 #include "route/providers/kinds/provider_kind.h"
 
 #include <inttypes.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -4,7 +4,6 @@
 #include "route/providers/catalog/model_names.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { QUOTED_BYTES_MAX = 100 };

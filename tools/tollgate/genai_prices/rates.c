@@ -1,7 +1,6 @@
 /* The rates of genai-prices as one `price` of the catalog: see reader.h. */
 #include "tools/tollgate/genai_prices/reader.h"
 
-#include <stdcountof.h>
 #include <stdio.h>
 
 enum { MILLION = 1000000, RATE_MAX = MILLION /* in the data's units; the catalog takes no more */ };

@@ -7,7 +7,6 @@
 #include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/client/environment_proxy.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 static bool has_memory(struct import *im)

@@ -6,7 +6,6 @@
 
 #include "tools/tollgate/cli/terminal.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { KNOWN_MAJOR = 1, KNOWN_MINOR = 116, SHOWN_BYTES = 100 };

@@ -4,7 +4,6 @@
 #include "core/text.h"
 #include "route/settings/text.h"
 
-#include <stdcountof.h>
 #include <unistd.h>
 
 enum { TRIES = 3, TIMEOUT_S = 300 };

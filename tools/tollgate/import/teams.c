@@ -3,7 +3,6 @@
 
 #include "route/settings/text.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 static const struct group_form {

@@ -4,7 +4,6 @@
 #include "core/clock.h"
 #include "core/text.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

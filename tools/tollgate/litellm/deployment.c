@@ -5,7 +5,6 @@
 #include "route/settings/load.h"
 #include "route/settings/text.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 #define DROP_PARAMS_DIFFERENCE                                                                                         \

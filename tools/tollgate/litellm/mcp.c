@@ -9,7 +9,6 @@
 #include "route/settings/text.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 #include <strings.h>
 

@@ -1,5 +1,4 @@
 /* Finds the service of an entry of model_list, by the prefix of its model or else by the model's name. */
-#include <stdcountof.h>
 
 #include "tools/tollgate/litellm/internal.h"
 #include "tools/tollgate/litellm/services.h"

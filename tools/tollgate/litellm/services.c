@@ -1,7 +1,5 @@
 #include "tools/tollgate/litellm/services.h"
 
-#include <stdcountof.h>
-
 #include "core/slice.h"
 
 #define COMPATIBLE "openai_compatible"

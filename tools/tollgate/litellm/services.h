@@ -2,8 +2,6 @@
 #ifndef TOOLS_TOLLGATE_LITELLM_SERVICES_H
 #define TOOLS_TOLLGATE_LITELLM_SERVICES_H
 
-#include <stdbool.h>
-
 #define AZURE_DEPLOYMENTS "/openai/deployments/"
 
 enum { SERVICE_NAMES_MAX = 5 };

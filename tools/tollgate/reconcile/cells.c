@@ -6,7 +6,6 @@
 #include "tools/tollgate/reconcile/comparison.h"
 
 #include <ctype.h>
-#include <stdcountof.h>
 
 enum { CELL_BYTES = 96, FIRST_YEAR = 2000, LAST_YEAR = 2099, HOUR_S = 3600 };
 

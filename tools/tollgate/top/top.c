@@ -5,7 +5,6 @@
 #include "tools/tollgate/cli/commands.h"
 
 #include <limits.h>
-#include <stdcountof.h>
 #include <unistd.h>
 
 enum { TIMEOUT_S = 10, DAY_S = 86400 };

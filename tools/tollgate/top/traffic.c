@@ -5,7 +5,6 @@
 #include "tools/tollgate/top/frame.h"
 
 #include <math.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { SAMPLES_MAX = 2000, CALL_S_MAX = 600 /* few calls take longer */ };

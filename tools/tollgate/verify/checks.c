@@ -2,7 +2,6 @@
 #include "tools/tollgate/verify/verify.h"
 
 #include <sys/param.h>
-#include <stdcountof.h>
 #include <unistd.h>
 
 enum { HELD_BACK_MS = 150, CALLS_PER_DEPLOYMENT = 4 };

@@ -6,7 +6,6 @@
 
 #include <limits.h>
 #include <sys/param.h>
-#include <stdcountof.h>
 #include <unistd.h>
 
 enum { PART_BYTES = 256 << 10, EVENT_BYTES = 1 << 20, TRANSCRIPT_BYTES = 16 << 20 };

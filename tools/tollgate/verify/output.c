@@ -4,7 +4,6 @@
 #include "tools/tollgate/verify/verify.h"
 
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 #define CLEAR_LINE "\r\033[K"

@@ -1,7 +1,6 @@
 /* The actors' own WebSocket frames: the examples of RFC 6455, what is refused, and every form of a length. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>

@@ -2,8 +2,6 @@
 #ifndef PROTO_LLM_FIT_TESTS_FITTED_H
 #define PROTO_LLM_FIT_TESTS_FITTED_H
 
-#include <stdcountof.h>
-
 #include "proto/llm/fit/fit.h"
 
 static inline const struct fit_rules *rules_of(const struct chat_dialect *dialect)

@@ -6,7 +6,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <string.h>
 
 #include <cmocka.h>

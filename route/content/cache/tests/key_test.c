@@ -9,7 +9,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <cmocka.h>
 
 #define SPEC(test) static void test(void **state __attribute__((unused)))

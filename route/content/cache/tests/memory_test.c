@@ -6,7 +6,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <cmocka.h>
 
 enum { SEED = 3, KEYS = 256, STEPS = 2000, VALUE_BYTES_MAX = 200000 };

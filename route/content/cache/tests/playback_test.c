@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stddef.h>
 #include <cmocka.h>
 

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <math.h>
-#include <stdcountof.h>
 #include <unistd.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,6 @@
 #include "route/settings/tables.h"
 #include "route/settings/written.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 static const struct {

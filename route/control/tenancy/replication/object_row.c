@@ -24,7 +24,6 @@
 #include "route/control/tenancy/tables.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 
 enum { UNKNOWN_FIELDS_MAX = 400, CHANGED_FIELDS_MAX = 96 + UNKNOWN_FIELDS_MAX, ROTATIONS_SHIFT = 42 };

@@ -7,7 +7,6 @@
 #include "core/json_write.h"
 #include "core/log.h"
 
-#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { RECEIPTS_DAYS_MOST = 3650 }; /* for a workspace whose retention the store has never seen */

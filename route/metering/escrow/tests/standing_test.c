@@ -1,5 +1,4 @@
 /* Standing shares: what a node keeps of a quiet budget, and how many of them it may have. */
-#include <stdcountof.h>
 
 #include "route/metering/escrow/tests/nodes.h"
 

@@ -5,7 +5,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <cmocka.h>
 
 enum { DOCUMENT_BYTES_MAX = 512, FILES_MAX = 2 };

@@ -3,7 +3,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <cmocka.h>
 
 static void a_template_matches_what_it_can_expand_to(void **)

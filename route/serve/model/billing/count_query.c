@@ -4,8 +4,6 @@
  */
 #include "route/serve/model/billing/prompt_count.h"
 
-#include <stdcountof.h>
-
 #include "core/seeded_hash.h"
 #include "proto/llm/gemini/client.h"
 #include "route/routing/deployments/secrets.h"

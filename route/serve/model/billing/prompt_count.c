@@ -5,8 +5,6 @@
  */
 #include "route/serve/model/billing/prompt_count.h"
 
-#include <stdcountof.h>
-
 #include "core/seeded_hash.h"
 #include "route/content/memo/stream.h"
 #include "route/serve/model/billing/prompt_guess.h"

@@ -1,8 +1,6 @@
 /* The step that stores a response and hands it to the call's followers, and what the cache adds to a receipt. */
 #include "route/serve/model/cache/cache.h"
 
-#include <stdcountof.h>
-
 #include "core/kconfig.h"
 #include "route/content/cache/soundness.h"
 #include "route/serve/model/guardrails/guard.h"

@@ -1,8 +1,6 @@
 /* With `telemetry.content`, what the workspace stores of a call also becomes the messages of its attempts' spans. */
 #include "route/serve/model/conversations/keep.h"
 
-#include <stdcountof.h>
-
 #include "core/json_write.h"
 #include "proto/json/arena.h"
 

@@ -1,5 +1,4 @@
 /* What a model call checks of its request's head, the step that reads its body, and when that body is freed. */
-#include <stdcountof.h>
 
 #include "route/serve/call/guard.h"
 #include "route/serve/model/billing/unfinished.h"

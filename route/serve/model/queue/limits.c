@@ -1,8 +1,6 @@
 /* How waiting meets a call's own limits: it waits at them, gives back what they granted, and frees room in them. */
 #include "route/serve/model/queue/queue.h"
 
-#include <stdcountof.h>
-
 #include "route/serve/call/admission.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/capacity.h"

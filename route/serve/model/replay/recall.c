@@ -3,7 +3,6 @@
 #include "route/serve/attempt/media.h"
 
 #include <errno.h>
-#include <stdcountof.h>
 #include <sys/param.h>
 #include <xxhash.h>
 

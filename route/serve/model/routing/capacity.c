@@ -1,7 +1,5 @@
 #include "route/serve/model/routing/capacity.h"
 
-#include <stdcountof.h>
-
 #include "route/routing/deployments/last_resort.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/routing/routing.h"

@@ -12,7 +12,6 @@
 
 #include <endian.h>
 #include <math.h>
-#include <stdcountof.h>
 
 static const struct {
 	struct slice name, strategy;

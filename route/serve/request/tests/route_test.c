@@ -3,7 +3,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stdlib.h>
 /* cmocka wants the above first. */
 #include <cmocka.h>

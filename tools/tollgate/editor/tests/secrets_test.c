@@ -1,7 +1,6 @@
 /* No secret is shown and none is lost, however the YAML spells it. Every secret here has "hush" in it. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdcountof.h>
 #include <stddef.h>
 #include <stdint.h>
 
