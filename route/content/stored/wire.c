@@ -15,13 +15,12 @@ struct slice stored_unpack_slice(struct unpacker *u)
 	return bytes ? slice_of(bytes, size - 1) : SLICE_NONE;
 }
 
-/* Release 0.6.0 takes any bit for the first, which only a GET looks at. */
 enum { FLAG_WITH_INHERITED = 1, FLAG_DEFAULT_QUOTA = 2 };
 
 void stored_pack(struct packer *p, const struct store_sealed *asked)
 {
 	const struct vault_row *row = &asked->row;
-	const bool has_default_quota = asked->kind != STORE_SEALED_GET && row->quotas[VAULT_WORKSPACE].is_default;
+	const bool has_default_quota = row->quotas[VAULT_WORKSPACE].is_default;
 
 	pack_u8(p, (uint8_t)asked->kind);
 	pack_u8(p, (asked->with_inherited ? FLAG_WITH_INHERITED : 0) | (has_default_quota ? FLAG_DEFAULT_QUOTA : 0));
