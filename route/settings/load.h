@@ -16,7 +16,8 @@ struct settings_load {
 	struct settings_meaning *meaning;
 };
 
-/* Lets whoever loaded the settings keep an object with them. It is released with them, or at once if false is returned. */
+/* Lets whoever loaded the settings keep an object with them. It is released with them, or at once if false is returned.
+ */
 bool settings_attach(struct settings *settings, void *object, void (*release)(void *object));
 void *settings_attachment(const struct settings *settings); /* NULL: none */
 
@@ -32,7 +33,7 @@ void settings_error(const struct settings_load *load, const struct config_node *
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
 void settings_warning(const struct settings_load *load, const struct config_node *node, const char *member,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* For a rule that earlier releases lacked: an error, but only a warning in a cluster's stored configuration. */
+/* For a rule that earlier releases lacked: an error, but only a warning in a stored configuration. */
 void settings_newer_error(const struct settings_load *load, const struct config_node *node, const char *member,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
 

@@ -288,6 +288,14 @@ static struct config_source source_of(struct reading *reading, struct slice yaml
 		.edit = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX)) ? encrypted_read : NULL};
 }
 
+/* Whether a gateway without a file takes its editable sections from what the admin API has saved. */
+static bool takes_saved_file(const struct configuration *c)
+{
+	const struct starter starter = configuration_starter(c);
+
+	return !c->path && !c->draft.data && strcmp(starter_unread_file(&starter), STARTER_EDITED_FILE) == 0;
+}
+
 static struct settings *parse_with(struct reading *reading, struct slice yaml, const struct stored_version *shared,
 	settings_complain *complain, settings_complain *warn, void *context)
 {
@@ -303,7 +311,8 @@ static struct settings *parse_with(struct reading *reading, struct slice yaml, c
 	if (basis && !basis->errors.count) {
 		struct config_source source = source_of(reading, basis->yaml);
 
-		source.stored_after_line = c->shared_draft_is_input ? 0 : basis->file_lines;
+		if (!c->shared_draft_is_input) /* The first line of a generated text is a comment. */
+			source.stored_after_line = takes_saved_file(c) ? 1 : basis->file_lines;
 		reading->file_lines = basis->file_lines;
 		settings = settings_parse_source(&source, c->lister, complain, warn, context);
 	}
@@ -349,7 +358,7 @@ static void name_edited_file(struct reading *reading, const struct starter *star
 {
 	char line[LINE_BYTES];
 
-	if (starter->editable.data || strcmp(starter_unread_file(starter), STARTER_EDITED_FILE) != 0)
+	if (!takes_saved_file(reading->configuration))
 		return;
 	snprintf(line, sizeof(line), "the providers and models are those of %s/" STARTER_EDITED_FILE,
 		starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);

@@ -229,6 +229,22 @@ const tests = {
     await gateway.stop();
   },
 
+  async "an old spelling in the data directory's file loads with a warning, and a change has to mend it"(user) {
+    fs.mkdirSync(user.at("tollgate-data"));
+    user.write(
+      "tollgate-data/config.yaml",
+      "webhooks: { allow: [10.0.0.0/8] }\nproviders: [{ name: own, kind: vllm, base_url: 'http://own.invalid/v1' }]\nmodels: [{ id: own, provider: own }]\n",
+    );
+    const gateway = await start(user, { TOLLGATE_MASTER_KEY: MASTER_KEY });
+    const admin = async (method, body) => (await post(user, "/admin/config", body, { key: MASTER_KEY, method })).json();
+    const change = async (...changes) => admin("PATCH", { version: (await admin("GET")).version, changes });
+    assert.match(gateway.stderr, /warning: webhooks: .*private_networks/);
+    const other = { op: "set", path: ["drain_timeout_ms"], value: 7000 };
+    assert.match((await change(other)).error.message, /webhooks: .*private_networks/);
+    assert.equal((await change(other, { op: "remove", path: ["webhooks"] })).error, undefined);
+    await gateway.stop();
+  },
+
   async "a drain timeout in the data directory's file stays, under that variable and in init's file"(user) {
     fs.mkdirSync(user.at("tollgate-data"));
     user.write(
