@@ -328,23 +328,36 @@ static bool announce_drain(struct run *run, uint64_t announce_ns)
 	gateway_announce_drain(node_gateway(run->node));
 	run_say(&run->config, LOG_INFO, "tollgate: /readyz answers 503; calls are served for %llu ms more",
 		announce_ns / NS_PER_MS);
-	while (clock_monotonic_ns() < deadline_ns)
+	while (clock_monotonic_ns() < deadline_ns) {
+		run_watch_attach_files(&run->watch, &run->control.systemd);
 		if (stop_tick(run))
 			return false;
+	}
 	return true;
 }
 
-/* Retired processes drain with this one, and need its store until they have ended. */
+/*
+ * Retired processes drain with this one, and need its store until they have ended. Receipts that a full disk has
+ * refused would end with the process, so it waits for free space as it waits for a call.
+ */
 static void drain(struct run *run, uint64_t timeout_ns)
 {
 	struct gateway *gateway = node_gateway(run->node);
 	uint64_t deadline_ns = clock_monotonic_ns() + timeout_ns;
-	bool aborted = false;
+	bool aborted = false, said_full = false;
 
 	gateway_drain(gateway);
-	while (!gateway_drained(gateway) || (!aborted && store_has_predecessors(gateway->services.store))) {
+	while (!gateway_drained(gateway) ||
+		(!aborted && (store_has_predecessors(gateway->services.store) || disk_is_detached()))) {
 		bool now = stop_tick(run);
 
+		run_watch_attach_files(&run->watch, &run->control.systemd);
+		if (disk_is_detached() && !said_full) {
+			run_say(&run->config, LOG_WARN,
+				"tollgate: warning: receipts wait in memory, because the disk of data_dir is full. "
+				"Free some space before drain_timeout_ms ends.");
+			said_full = true;
+		}
 		if (!aborted && (now || clock_monotonic_ns() >= deadline_ns)) {
 			gateway_abort(gateway);
 			aborted = true;
@@ -492,6 +505,12 @@ static int run_gateway(const struct arguments *arguments)
 	if (run.node) {
 		node_stop(run.node);
 		node_close(run.node);
+	}
+	if (disk_is_detached()) {
+		run_say(&run.config, LOG_ERROR,
+			"tollgate: the disk of data_dir is still full. Of the receipts that waited in memory, "
+			"at most the estimates are left.");
+		rc = -ENOSPC;
 	}
 	run_config_fini(&run.config);
 	control_fini(&run.control);

@@ -78,6 +78,19 @@ async function recovers(world) {
   await world.until(isServed, "the gateway serves again");
 }
 
+// Fills a disk that copies on write, and asks the gateway to stop while its files are in private memory.
+export async function stopOnFullDisk(world) {
+  const { child } = world.node.gateway,
+    streams = await begin(world, 20, { stream: true });
+  takeBackLog(world);
+  await world.disk.fill();
+  await callUntilRefused(world);
+  await streams.end();
+  child.kill("SIGTERM");
+  await world.until(() => /receipts wait in memory.*Free some space/.test(child.output()), "the stop waits for space");
+  return child;
+}
+
 export const HARDSHIPS = {
   async "a full disk"(world, below) {
     const streams = await begin(world, 10 + below(20), { stream: true }),

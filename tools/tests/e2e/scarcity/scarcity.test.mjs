@@ -1,8 +1,9 @@
 // No lack of memory, disk or descriptors ends the gateway, loses a receipt, or withholds what a provider has billed.
 // A seed chooses the host and the order of the hardships. SCARCITY_SEEDS=1-20 tries more, and HARDSHIP=words only some.
+import assert from "node:assert/strict";
 import { seeded } from "../support/damage.mjs";
 import { needRoot } from "../support/privileges.mjs";
-import { HARDSHIPS } from "./hardships.mjs";
+import { HARDSHIPS, stopOnFullDisk } from "./hardships.mjs";
 import { openClusterWorld, openWorld } from "./world.mjs";
 
 const FILE_SYSTEMS = ["ext4", "xfs", "btrfs"],
@@ -45,4 +46,25 @@ const ofCluster = {
   },
 };
 
-export const suites = [...ofSeeds, ofCluster];
+const ofStops = {
+  name: "a stop on a full btrfs",
+  open: (build) => (needRoot("mount an image"), openWorld(build, "btrfs", MEMORIES_MIB[0])),
+  tests: {
+    async "waits for free space, and then has lost no receipt"(world) {
+      const child = await stopOnFullDisk(world);
+      await world.disk.free();
+      assert.equal((await child.ended).code, 0, child.output());
+      await world.start();
+      await world.judge();
+    },
+
+    async "fails and says what is lost, if a second signal ends it"(world) {
+      const child = await stopOnFullDisk(world);
+      child.kill("SIGTERM");
+      assert.equal((await child.ended).code, 1);
+      assert.match(child.output(), /still full.*at most the estimates are left/);
+    },
+  },
+};
+
+export const suites = [...ofSeeds, ofCluster, ofStops];
