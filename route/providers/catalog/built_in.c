@@ -5,6 +5,7 @@
 #include "route/providers/catalog/model_catalog.h"
 
 #include <assert.h>
+#include <err.h>
 
 /* An earlier file wins. */
 static const unsigned char files[] = {
@@ -56,8 +57,9 @@ static __attribute__((constructor)) void index_files(void)
 			*section++ = (struct catalog_section){copy_quoted(line, &copies), ++row};
 		else if (slice_starts_with(line, SLICE("source: \"")))
 			*source++ = (struct catalog_source){copy_quoted(line, &copies), ++section};
-		else
-			assert(slice_equal(line, SLICE("providers:")) || slice_equal(line, SLICE("  models:")));
+		else if (!slice_equal(line, SLICE("providers:")) && !slice_equal(line, SLICE("  models:")))
+			errx(1, "catalog/data: expected a source, a provider, a row or its continuation: %.*s",
+				(int)line.size, line.data);
 		assert(source <= sources + FILE_COUNT && section < sections + SECTION_PLACES &&
 			row < rows + ROW_PLACES);
 	}
