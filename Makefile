@@ -132,7 +132,8 @@ $B/encoder.model: tools/build/embedder/fetch_encoder
 
 warnings := -Wall -Wextra -Wshadow -Wconversion -Wno-sign-conversion -Wvla
 # A warning stops the build only with the compilers that are tested, and never for what a library's update has deprecated.
-warnings += $(if $(filter bookworm trixie,$(shell tools/build/setup/system 2>/dev/null)),-Werror -Wno-error=deprecated-declarations)
+tested := $(if $(clang),$(CLANG_VERSION),$(if $(x86_64),$(GCC_VERSION)))
+warnings += $(if $(filter $(tested) $(tested:=.%),$(shell $(CC) -dumpversion 2>/dev/null)),-Werror -Wno-error=deprecated-declarations)
 # gcc counts a cut snprintf as a fault, wherever inlining shows it the size; here cutting is what snprintf is for.
 warnings += $(if $(clang),,-Wno-format-truncation)
 # clang holds C to a rule of C++ against arithmetic with enums, but here enums are the constants.

@@ -15,7 +15,7 @@ default_cc := gcc
 default_cxx := g++
 target := --sysroot=/
 # Programs take Debian's C++ runtime, which its security updates cover. So a link fails if our code needs a later one.
-cxx_runtime := $(shell dpkg-query -L libstdc++6 2>/dev/null | grep 'libstdc++\.so\.6\.[0-9.]*$$')
+cxx_runtime := $(shell exec 2>/dev/null; dpkg-query -L libstdc++6:$$(dpkg --print-architecture) | grep 'libstdc++\.so\.6\.[0-9.]*$$')
 else
 # No cross-compiler of GCC's version is packaged.
 default_cc := clang-$(CLANG_VERSION)

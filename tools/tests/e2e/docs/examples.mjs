@@ -224,6 +224,7 @@ const checkPathPage = (_, text) =>
 const NOT_RUN = [
   [/^(claude|codex|copilot|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
   [/^(apt|tar|npx|docker|helm|sha256sum|tollgate-.*\/tollgate)$/, checkInstaller],
+  [/^micromamba$/, (_, words) => assert.ok(words.includes("tollgate"), "only the toolchain's environment is tested")],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
   [/^build\/cluster-sim$/, (_, words) => checkSimulation("fuzz/cluster", words)],
