@@ -60,9 +60,11 @@ function takeBackLog({ disk }) {
     execFileSync("fallocate", ["--punch-hole", "--offset", `${fs.statSync(log).size + MIB}`, "--length", "1G", log]);
 }
 
+const largeTags = () => times(8, (_, i) => `tag${i}=${noise(1000)}`);
+
 // Large receipts use up what the database has set aside.
 async function callUntilRefused(world) {
-  const tags = times(8, (_, i) => `tag${i}=${noise(1000)}`);
+  const tags = largeTags();
   for (let round = 0; round < 400; round++) {
     const calls = times(64, (_, i) => world.call({ tags, stream: i % 4 === 0, mayBeRefused: true }));
     await ends(world, calls);
@@ -81,11 +83,13 @@ async function recovers(world) {
 // Fills a disk that copies on write, and asks the gateway to stop while its files are in private memory.
 export async function stopOnFullDisk(world) {
   const { child } = world.node.gateway,
-    streams = await begin(world, 20, { stream: true });
+    streams = await begin(world, 200, { stream: true, tags: largeTags() });
   takeBackLog(world);
   await world.disk.fill();
   await callUntilRefused(world);
+  await world.disk.fill();
   await streams.end();
+  await world.disk.fill();
   child.kill("SIGTERM");
   await world.until(() => /receipts wait in memory.*Free some space/.test(child.output()), "the stop waits for space");
   return child;

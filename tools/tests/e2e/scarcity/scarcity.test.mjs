@@ -58,11 +58,16 @@ const ofStops = {
       await world.judge();
     },
 
-    async "fails and says what is lost, if a second signal ends it"(world) {
+    // btrfs may give back reserved space at any time, so the last attempt to write can succeed.
+    async "loses no receipt in silence, if a second signal ends it"(world) {
       const child = await stopOnFullDisk(world);
       child.kill("SIGTERM");
-      assert.equal((await child.ended).code, 1);
-      assert.match(child.output(), /still full.*at most the estimates are left/);
+      const { code } = await child.ended;
+      if (/still full.*at most the estimates are left/.test(child.output())) return assert.equal(code, 1);
+      assert.equal(code, 0, child.output());
+      await world.disk.free();
+      await world.start();
+      await world.judge();
     },
   },
 };
