@@ -145,8 +145,10 @@ llhttp_sources := $(wildcard /usr/share/llhttp/llhttp.c)
 defines += $(if $(llhttp_sources),,-Dllhttp_simd_execute=llhttp__internal_execute)
 fetched_includes := -isystem $(liburing)/include -isystem $(wolfssl)/include
 includes := -I. $(fetched_includes) -isystem /usr/share/include/llhttp
+# A call of a shared library then takes one jump less. On arm64, the static program would have too many entries in its GOT.
+no_plt := $(if $(x86_64),-fno-plt)
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
-common := $(target) -g1 -pthread -fPIE -fno-plt -fno-strict-aliasing -fno-omit-frame-pointer $(hardening) $(call gcc_only,$(CC))
+common := $(target) -g1 -pthread -fPIE $(no_plt) -fno-strict-aliasing -fno-omit-frame-pointer $(hardening) $(call gcc_only,$(CC))
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 # Debian's libraries come before any of the same name that lie beside the compiler.
 links += -L$(SYSROOT)/usr/lib/$(machine)
