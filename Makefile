@@ -150,8 +150,8 @@ no_plt := $(if $(x86_64),-fno-plt)
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
 common := $(target) -g1 -pthread -fPIE $(no_plt) -fno-strict-aliasing -fno-omit-frame-pointer $(hardening) $(call gcc_only,$(CC))
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
-# Debian's libraries come before any of the same name that lie beside the compiler.
-links += -L$(SYSROOT)/usr/lib/$(machine)
+# Debian's libraries come before any of the same name that lie beside the compiler, whose linker may not know this folder.
+links += -L$(SYSROOT)/usr/lib/$(machine) -Wl,-rpath-link,$(SYSROOT)/usr/lib/$(machine)
 # char is signed on x86-64, where most tests run, so it is made signed everywhere.
 common += $(if $(x86_64),,-fsigned-char)
 
