@@ -102,12 +102,12 @@ const tests = {
     }
   },
 
-  async "hooks of the admin API keep to webhooks.allow, and those of the file need not"(world) {
+  async "hooks of the admin API keep to private_networks.allow, and those of the file need not"(world) {
     const hooks = [hook(world)],
       earlier = await keyWith(world, { hooks });
     await world.restart(
       world.config.replace(
-        /^webhooks.*/m,
+        /^private_networks.*/m,
         `  - { name: own, secret: own-secret, guardrails: ${JSON.stringify({ hooks })} }`,
       ),
     );

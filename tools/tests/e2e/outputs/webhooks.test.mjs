@@ -91,7 +91,7 @@ export const suites = [
       },
     ),
 
-    "webhooks.allow lets it through until a reload, and no redirect is followed": withReceiver(
+    "private_networks.allow lets it through until a reload, and no redirect is followed": withReceiver(
       async (world, { calls, url, config }) => {
         await world.start(config(ALLOW));
         await setAlerts(world, url("/moved", "localhost"));

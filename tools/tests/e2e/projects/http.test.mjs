@@ -670,7 +670,7 @@ const upstreams = {
     assert.match((await send(world, "GET", "/api/p/tokenless")).json.error.message, /no valid token/);
   },
 
-  async "a name from the admin API is reached only while webhooks.allow has its address"(world) {
+  async "a name from the admin API is reached only while private_networks.allow has its address"(world) {
     const made = await admin(
       world,
       "POST",
