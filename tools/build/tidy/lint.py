@@ -26,6 +26,7 @@ LINTERS = [
 CPPCHECK = (
     f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"
     " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS -DFOR_CPPCHECK"
+    " -Dcountof(array)=(sizeof(array)/sizeof((array)[0]))"
 )
 TYPE_CHECKER = "mypy --strict --no-error-summary --scripts-are-modules --follow-imports=silent"
 
