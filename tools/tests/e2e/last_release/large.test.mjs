@@ -1,6 +1,8 @@
 // Large settings and calls that the last release takes. A new limit or share must not refuse or cut them.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { LATEST } from "../release/recordings.mjs";
+import { respell } from "../release/respell.mjs";
 import { admin } from "../support/admin.mjs";
 import { ask, must, outcome } from "../support/bounds_world.mjs";
 import { SERVICE_KEY, startGuardServices } from "../support/guard_services.mjs";
@@ -98,7 +100,9 @@ const tests = {
       assert.deepEqual(stored.endpoints[0].output_schema, schema);
       for (const program of [shared.release, shared.build]) {
         await world.runAs(program);
-        assert.deepEqual(await must(admin(world, "GET", "/admin/projects/p")), stored);
+        const shown = await must(admin(world, "GET", "/admin/projects/p"));
+        if (program === shared.release) respell(shown, LATEST);
+        assert.deepEqual(shown, stored);
       }
     }),
 

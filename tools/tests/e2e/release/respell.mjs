@@ -3,7 +3,7 @@
 const isBefore = (release, other) => release.localeCompare(other, "en", { numeric: true }) < 0;
 
 // The audit log keeps what was written at the time.
-function respell(value, release) {
+export function respell(value, release) {
   if (!(value instanceof Object) || String(value.id).startsWith("aud_")) return;
   if (value.reserve_output_tokens === 1024 && !value.reserve_output_set) value.reserve_output_tokens = null;
   delete value.reserve_output_set;
