@@ -1,7 +1,9 @@
 // Times the searches of a real gateway over a week of receipts, and what watchers of the live stream cost its shard.
 // Exits with 1 if a page or a histogram takes 300 ms or more.
 //
-// usage: tools/tests/node bench/search.mjs BUILD [RECEIPTS]
+// With --external-ids each receipt has such an id, and it only times lookups by those, which must take under 100 ms.
+//
+// usage: tools/tests/node bench/search.mjs BUILD [RECEIPTS] [--external-ids]
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -10,10 +12,12 @@ import { MASTER_KEY } from "../tools/tests/e2e/support/harness.mjs";
 import { openWeek } from "../tools/tests/e2e/support/week.mjs";
 
 const LIMIT_MS = 300,
+  LOOKUP_LIMIT_MS = 100,
   RUNS = 3,
   WATCH_S = 10;
-const [build, receipts = "10000000"] = process.argv.slice(2);
-const world = await openWeek(path.resolve(build), { receipts: Number(receipts) });
+const externalIds = process.argv.includes("--external-ids");
+const [build, receipts = "10000000"] = process.argv.slice(2).filter((word) => !word.startsWith("--"));
+const world = await openWeek(path.resolve(build), { receipts: Number(receipts), externalIds });
 
 async function ask(target) {
   const response = await fetch(`${world.base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
@@ -106,6 +110,16 @@ async function timeSearches() {
     console.log(`latency ${query}: ${(await time(`receipts/latency?${query}`)).text}`);
 }
 
+// The last number is no receipt's.
+async function timeLookups() {
+  for (const number of [0, Math.floor(receipts / 2), receipts - 1, Number(receipts)]) {
+    const { answer, wallMs, text } = await time(`receipts?external_id=trace-${String(number).padStart(26, "0")}`);
+    assert.equal(answer.data.length, number < receipts ? 1 : 0);
+    console.log(`external id of receipt ${number}: ${text} ms on the clock (of the reader's processor time)`);
+    if (wallMs >= LOOKUP_LIMIT_MS) process.exitCode = 1;
+  }
+}
+
 // One key asks for as much as its rate allows, in the names of its users. Then another holder opens their page.
 async function timeHolders() {
   const own = async (key, target, headers) => {
@@ -151,9 +165,13 @@ async function timeWatchers(count) {
 
 try {
   await waitForIndex();
-  await timeSearches();
-  await timeHolders();
-  for (const count of [0, 1, 100]) await timeWatchers(count);
+  if (externalIds) {
+    await timeLookups();
+  } else {
+    await timeSearches();
+    await timeHolders();
+    for (const count of [0, 1, 100]) await timeWatchers(count);
+  }
 } finally {
   await world.close();
 }

@@ -335,7 +335,7 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 
 static void raise_schema(struct commit *commit)
 {
-	static_assert(RECEIPT_VERSION == 13, "a new version of receipts raises SCHEMA_NEWEST");
+	static_assert(RECEIPT_VERSION == 14, "a new version of receipts raises SCHEMA_NEWEST");
 	if (commit->has_newest && !commit->schema_raised)
 		schema_put(commit->kv, commit->batch, SCHEMA_NEWEST);
 	commit->schema_raised = commit->has_newest;

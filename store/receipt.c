@@ -261,6 +261,31 @@ static void write_address(struct encoder *e, const struct slice *address)
 #define read_agent read_text
 #define read_address read_text
 
+/* A spare bit says whether the text follows, so that a receipt without it is no longer than before version 14. */
+static void write_presence(struct encoder *e, const struct slice *text)
+{
+	write_bits(e, text->data != nullptr, 1);
+}
+
+static void read_presence(struct decoder *d, struct slice *text)
+{
+	*text = read_bits(d, 1) ? SLICE("") : SLICE_NONE;
+}
+
+static void write_external_id(struct encoder *e, const struct slice *id)
+{
+	if (id->data)
+		write_cut(e, *id, RECEIPT_EXTERNAL_ID_BYTES_MAX);
+}
+
+static void read_external_id(struct decoder *d, struct slice *id)
+{
+	if (!id->data)
+		return;
+	read_text(d, id);
+	d->in.bad |= !id->data;
+}
+
 /* The usual tier is stored as the empty text. */
 static void write_tier(struct encoder *e, const struct slice *tier)
 {
@@ -530,6 +555,7 @@ DEFINE_CODING(receipt, struct receipt, RECEIPT_FIELDS)
 /* The most that each coding takes; bits count as a byte. */
 enum {
 	BYTES_flag = 1,
+	BYTES_presence = 1,
 	BYTES_choice = 1,
 	BYTES_place = 1,
 	BYTES_spare_bits = 0,
@@ -549,6 +575,7 @@ enum {
 	BYTES_tier = 1 + TIER_BYTES_MAX,
 	BYTES_address = 1 + RECEIPT_ADDRESS_BYTES_MAX,
 	BYTES_agent = 1 + RECEIPT_AGENT_BYTES_MAX,
+	BYTES_external_id = 2 + RECEIPT_EXTERNAL_ID_BYTES_MAX,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_upstream_model = 1 + BYTES_text,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,

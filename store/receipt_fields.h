@@ -16,7 +16,7 @@
 #include "store/hook_report.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 13 };
+enum { RECEIPT_VERSION = 14 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -65,8 +65,9 @@ enum receipt_miss : uint8_t {
 	MISS_COUNT
 };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 23040 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 23808 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048, RECEIPT_ADDRESS_BYTES_MAX = 16, RECEIPT_AGENT_BYTES_MAX = 32 };
+enum { RECEIPT_EXTERNAL_ID_BYTES_MAX = 256 };
 
 struct receipt_candidate {
 	struct slice model;
@@ -103,10 +104,16 @@ struct receipt_attempt {
 	uint64_t latency_ns;
 };
 
+/* What a provider called its error. Each has NULL data unless it is a short identifier, which cannot quote a prompt. */
+struct error_names {
+	struct slice code, type, param;
+};
+
 /* Why a call failed. */
 struct receipt_error {
 	struct slice code; /* NULL data if the call did not fail, or the record predates this field */
 	struct slice kind, message, scope, param, rule;
+	struct error_names provider;
 };
 
 /* A call's first wait for money that other calls had reserved. */
@@ -169,6 +176,7 @@ struct receipt {
 	struct slice accounts; /* u64 names of the budgets that are counted by a zone or by model (counters.h) */
 	struct slice address;  /* the client's, as 4 or 16 bytes */
 	struct slice agent, personal_key_id;
+	struct slice external_id; /* the application's own id of the call */
 	struct cost_items items;
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
@@ -203,6 +211,7 @@ struct receipt {
 	STORED(1, flag, r->hosted) \
 	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
 		"Whether the cost may differ from the provider's bill: a price is missing, or the usage is an estimate.") \
+	STORED(14, presence, r->external_id) \
 	STORED(1, spare_bits, *r) \
 	FIELD(1, api, r->api, 10, "api", api, "The API.") \
 	FIELD(1, u16, r->status, 12, "status", integer, "The HTTP status; 499 if the client disconnected.") \
@@ -318,7 +327,10 @@ struct receipt {
 	STORED(13, wait, r->money_wait) \
 	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, "Its first wait for money that other calls had reserved.") \
 	STORED(13, upstream_model, *r) \
-	SHOWN(r->upstream_model, 58, "execution.upstream_model", text, "The provider's name of the last model tried.")
+	SHOWN(r->upstream_model, 58, "execution.upstream_model", text, "The provider's name of the last model tried.") \
+	FIELD(14, external_id, r->external_id, 19, "external_id", text_or_absent, \
+		"The application's own id, cut to 256 bytes: the first of `X-Client-Request-Id`, `x-litellm-call-id`, " \
+		"`metadata.trace_id` and the trace id of `traceparent`.")
 
 #define RECEIPT_WAIT_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(13, text, r->scope, 0, "scope", required_text, "Whose budget it was, such as `key` or `team`.") \
@@ -349,7 +361,11 @@ struct receipt {
 	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget was hit, such as `key` or `team`.") \
 	FIELD(9, text, r->param, 4, "param", text, "The request's field that was refused.") \
 	FIELD(9, text, r->rule, 5, "rule", text, \
-		"The setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.")
+		"The setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.") \
+	FIELD(14, text, r->provider.code, 6, "provider_code", text_or_absent, \
+		"The provider's own code, if it is a short identifier.") \
+	FIELD(14, text, r->provider.type, 7, "provider_type", text_or_absent, "Likewise its type.") \
+	FIELD(14, text, r->provider.param, 8, "provider_param", text_or_absent, "Likewise its parameter.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of it.") \

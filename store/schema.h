@@ -11,12 +11,13 @@
  * 12: the same layout with receipts of versions 9 to 11.
  * 13: the same layout with receipts of version 12.
  * 14: the same layout with receipts of version 13.
+ * 15: the same layout with receipts of version 14.
  *
  * A start brings a store to SCHEMA_VERSION, which a hand-over compares. Only the commit of a receipt that this program
  * wrote raises it to SCHEMA_NEWEST, so the old process can still take the store back from a successor that fails.
  */
-enum { SCHEMA_OLDEST = 9, SCHEMA_VERSION = 10, SCHEMA_NEWEST = 14 };
-enum { SCHEMA_NEWEST_RECEIPT_VERSION = 13 }; /* the first receipt version that needs SCHEMA_NEWEST */
+enum { SCHEMA_OLDEST = 9, SCHEMA_VERSION = 10, SCHEMA_NEWEST = 15 };
+enum { SCHEMA_NEWEST_RECEIPT_VERSION = 14 }; /* the first receipt version that needs SCHEMA_NEWEST */
 
 /* The row of KV_META that holds the version, as a u32. */
 #define SCHEMA_KEY SLICE("schema")

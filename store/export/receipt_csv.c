@@ -48,7 +48,8 @@
 	COLUMN("list_usd", print_list_usd, r)                                                                          \
 	COLUMN("provider_request_id", csv_text, r->provider_request_id)                                                \
 	COLUMN("user_name", csv_text, r->user_name)                                                                    \
-	COLUMN("upstream_model", csv_text, r->upstream_model)
+	COLUMN("upstream_model", csv_text, r->upstream_model)                                                          \
+	COLUMN("external_id", csv_text, r->external_id)
 
 static void print_boolean(struct text *csv, bool value)
 {

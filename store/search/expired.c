@@ -58,7 +58,7 @@ static enum match match_summary(const struct receipt_filter *filter, const struc
 {
 	uint64_t last_ns = filter->until_ns - 1;
 	bool is_certain = summary->first_ns >= filter->since_ns && summary->last_ns <= last_ns &&
-			  !filter->min_latency_ms && !filter->min_cost_nusd;
+			  !filter->min_latency_ms && !filter->min_cost_nusd && !filter->external_id.data;
 
 	if (summary->last_ns < filter->since_ns || summary->first_ns > last_ns ||
 		!bounds_cover(filter->bounds, summary->values[DIMENSION_WORKSPACE], summary->values[DIMENSION_TEAM]))

@@ -144,6 +144,8 @@ bool filter_matches(const struct receipt_filter *filter, const struct receipt *r
 		return false;
 	if (!bounds_cover(filter->bounds, receipt->workspace, receipt->team))
 		return false;
+	if (filter->external_id.data && !slice_equal(filter->external_id, receipt->external_id))
+		return false;
 	for (enum dimension d = 0; d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data && !has_value(receipt, d, filter->equals[d]))
 			return false;

@@ -41,6 +41,7 @@ extern const char *const dimension_names[DIMENSION_NONE + 1]; /* the last is NUL
 
 struct receipt_filter {                         /* zeroed: every receipt */
 	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any value; empty: receipts without a value */
+	struct slice external_id;               /* likewise; it is no dimension, since each call may have its own */
 	uint64_t since_ns, until_ns;            /* wall time; until_ns is excluded, and 0 means no end */
 	uint64_t min_latency_ms, min_cost_nusd;
 	const struct bounds *bounds;

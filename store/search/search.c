@@ -94,15 +94,27 @@ int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_
 	return 0;
 }
 
+static bool may_hold(struct search *search, unsigned number, struct slice name)
+{
+	if (!search->error && !is_loaded(search, COLUMN_BLOOM))
+		search->error = load_row(search, COLUMN_BLOOM);
+	return !search->error && segment_may_hold(search->rows[COLUMN_BLOOM].value, number, name);
+}
+
+static bool keep_external_id(struct search *search, struct slice id)
+{
+	uint64_t hash = segment_hash_id(id);
+
+	return may_hold(search, COLUMN_EXTERNAL_ID, id) && keep_between(search, COLUMN_EXTERNAL_ID, hash, hash);
+}
+
 static bool keep_equal(struct search *search, enum dimension dimension, struct slice name)
 {
 	unsigned end = dimension + (dimension == DIMENSION_TAG && name.size ? search->segment.tag_columns : 1);
 	uint8_t marks[SEGMENT_ROWS_MAX] = {0};
 
-	if (!is_loaded(search, COLUMN_BLOOM))
-		search->error = load_row(search, COLUMN_BLOOM);
-	for (unsigned number = dimension; number < end && !search->error; number++)
-		if (segment_may_hold(search->rows[COLUMN_BLOOM].value, number, name) && search_column(search, number))
+	for (unsigned number = dimension; number < end; number++)
+		if (may_hold(search, number, name) && search_column(search, number))
 			mark_name(search->columns[number], name, search->segment.rows, marks);
 	for (size_t i = 0; i < SEGMENT_ROWS_MAX; i++)
 		search->matches[i] &= marks[i];
@@ -143,8 +155,10 @@ static bool apply_filter(struct search *search)
 {
 	const struct receipt_filter *filter = &search->filter;
 	uint64_t last_ns = filter->until_ns - 1; /* 0, which means no end, wraps to the greatest time */
-	bool left = !filter->bounds || keep_within(search, filter->bounds);
+	bool left = !filter->external_id.data || keep_external_id(search, filter->external_id); /* it leaves least */
 
+	if (left && filter->bounds)
+		left = keep_within(search, filter->bounds);
 	for (enum dimension d = 0; left && d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data)
 			left = dimension_has_parts(d) ? keep_by_part(search, d, filter->equals[d])

@@ -13,7 +13,8 @@ enum {
 	KEY_BYTES = 23,
 	BLOOM_PROBES = 4, /* with 16 bits a name, one look-up in 400 reads a column in vain */
 	BLOOM_BYTES_A_NAME = 2,
-	ENCODED_BYTES_A_ROW = BLOOM_BYTES_A_NAME * NAMED_COLUMNS, /* an upper bound without names; the head fits too */
+	ENCODED_BYTES_A_ROW =
+		BLOOM_BYTES_A_NAME * (NAMED_COLUMNS + 1), /* an upper bound without names; the head fits too */
 };
 
 static struct slice head_key(char key[static KEY_BYTES], uint64_t last_block)
@@ -47,6 +48,16 @@ static size_t bloom_bit(uint64_t hash, unsigned probe, size_t bytes)
 	uint32_t mixed = (uint32_t)(hash + probe * (hash >> 32));
 
 	return (size_t)((uint64_t)mixed * 8 * bytes >> 32);
+}
+
+static uint64_t hash_name(unsigned column, struct slice name)
+{
+	return XXH3_64bits_withSeed(name.data, name.size, column);
+}
+
+uint64_t segment_hash_id(struct slice external_id)
+{
+	return external_id.size ? hash_name(COLUMN_EXTERNAL_ID, external_id) : 0;
 }
 
 /* ---- reading ---- */
@@ -134,7 +145,7 @@ int column_decode(struct slice value, uint32_t rows, struct column *column)
 
 bool segment_may_hold(struct slice bloom, unsigned column, struct slice name)
 {
-	uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, column);
+	uint64_t hash = hash_name(column, name);
 
 	for (unsigned probe = 0; name.size && bloom.size && probe < BLOOM_PROBES; probe++) {
 		size_t bit = bloom_bit(hash, probe, bloom.size);
@@ -173,25 +184,31 @@ static void pack_values(struct packer *p, const uint64_t *values, uint32_t rows)
 	}
 }
 
+static void bloom_add(char *bloom, size_t bytes, uint64_t hash)
+{
+	for (unsigned probe = 0; probe < BLOOM_PROBES; probe++) {
+		size_t bit = bloom_bit(hash, probe, bytes);
+
+		bloom[bit / 8] |= (char)(1 << bit % 8);
+	}
+}
+
 static struct slice encode_bloom(const struct segment_builder *builder, char *memory)
 {
+	const uint64_t *ids = builder->values[COLUMN_EXTERNAL_ID];
 	size_t bytes = 0;
 
 	for (unsigned column = 0; column < NAMED_COLUMNS; column++)
 		bytes += (size_t)BLOOM_BYTES_A_NAME * builder->names[column].count;
+	for (uint32_t row = 0; row < builder->segment.rows; row++)
+		bytes += ids[row] ? BLOOM_BYTES_A_NAME : 0;
 	memset(memory, 0, bytes);
-	for (unsigned column = 0; column < NAMED_COLUMNS; column++) {
-		for (uint32_t i = 1; i <= builder->names[column].count; i++) {
-			struct slice name = names_at(&builder->names[column], i);
-			uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, column);
-
-			for (unsigned probe = 0; probe < BLOOM_PROBES; probe++) {
-				size_t bit = bloom_bit(hash, probe, bytes);
-
-				memory[bit / 8] |= (char)(1 << bit % 8);
-			}
-		}
-	}
+	for (unsigned column = 0; column < NAMED_COLUMNS; column++)
+		for (uint32_t i = 1; i <= builder->names[column].count; i++)
+			bloom_add(memory, bytes, hash_name(column, names_at(&builder->names[column], i)));
+	for (uint32_t row = 0; row < builder->segment.rows; row++)
+		if (ids[row])
+			bloom_add(memory, bytes, ids[row]);
 	return slice_of(memory, bytes);
 }
 

@@ -6,8 +6,8 @@
  *   's' version last_block first_block rows column ->  varint count and each name (varint size, bytes), then u64 base,
  *                                                      u8 width, and for each row its value less the base
  *
- * A dimension's values are numbers of its names. COLUMN_BLOOM is a Bloom filter over all names instead. Receipts only
- * ever leave a block, so a column's key decides its content.
+ * A dimension's values are numbers of its names. COLUMN_BLOOM is a Bloom filter over all names and external
+ * ids instead. Receipts only ever leave a block, so a column's key decides its content.
  */
 #ifndef STORE_SEARCH_SEGMENT_H
 #define STORE_SEARCH_SEGMENT_H
@@ -18,7 +18,7 @@
 #include "store/search/names.h"
 
 enum {
-	SEGMENT_VERSION = 8, /* the indexer removes the rows of older ones */
+	SEGMENT_VERSION = 9, /* the indexer removes the rows of older ones */
 	SEGMENT_ROWS = 8192, /* a search reads up to this many of the newest receipts in full */
 	SEGMENT_ROWS_MAX = SEGMENT_ROWS + BLOCK_RECEIPTS_MAX,
 	PLACE_INDEX_BITS = 16, /* a receipt's place is block << 16 | its index in the block */
@@ -29,6 +29,7 @@ enum {
 	NAMED_COLUMNS = DIMENSION_TAG + RECEIPT_TAGS_MAX,
 	COLUMN_WALL_NS = NAMED_COLUMNS,
 	COLUMN_PLACE,
+	COLUMN_EXTERNAL_ID, /* segment_hash_id(), so that a long id is not stored twice */
 	COLUMN_LATENCY_MS,
 	COLUMN_FIRST_TOKEN, /* its milliseconds plus one; 0: there was none */
 	COLUMN_CACHED_TOKENS,
@@ -62,6 +63,7 @@ int segment_at(const struct kv_walk *walk, struct segment *segment); /* 1, 0 if 
 int segment_get(struct kv *kv, const struct segment *segment, unsigned column, struct kv_row *row); /* as kv_get() */
 int column_decode(struct slice value, uint32_t rows, struct column *column); /* names point into `value`; -EBADMSG */
 bool segment_may_hold(struct slice bloom, unsigned column, struct slice name);
+uint64_t segment_hash_id(struct slice external_id); /* 0 if it is empty */
 
 /* Adds to `batch` the removal of the segments that have one of these blocks. */
 int segments_remove(struct kv *kv, struct kv_batch *batch, uint64_t first_block, uint64_t last_block);

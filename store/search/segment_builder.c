@@ -67,6 +67,7 @@ static int add_row(struct segment_builder *builder, const struct receipt *receip
 	}
 	builder->values[COLUMN_WALL_NS][row] = receipt->wall_ns;
 	builder->values[COLUMN_PLACE][row] = place;
+	builder->values[COLUMN_EXTERNAL_ID][row] = segment_hash_id(receipt->external_id);
 	builder->values[COLUMN_LATENCY_MS][row] = receipt->latency_ns / NS_PER_MS;
 	builder->values[COLUMN_FIRST_TOKEN][row] = receipt->ttft_ns ? receipt->ttft_ns / NS_PER_MS + 1 : 0;
 	builder->values[COLUMN_CACHED_TOKENS][row] = receipt->cached_tokens;

@@ -46,8 +46,8 @@ static void fill_longest(struct receipt *r)
 	r->routing_savings_nusd = r->prompt_cache_savings_nusd = INT64_MIN;
 	r->cost_source = COST_SOURCE_PROVIDER;
 	r->fallback_served = true;
-	r->error = (struct receipt_error){text, text, text, text, text, text};
-	r->provider_request_id = r->user_name = text;
+	r->error = (struct receipt_error){text, text, text, text, text, text, {text, text, text}};
+	r->provider_request_id = r->user_name = r->external_id = text;
 	r->upstream_model = SLICE("a name that does not end the model's id");
 	r->paid_by_caller = true;
 	r->list_nusd = INT64_MAX;
@@ -149,6 +149,7 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.paid_by_caller && receipt.list_nusd == INT64_MAX && receipt.provider_request_id.size == 140);
 	assert_true(receipt.money_wait.reservation_nusd == INT64_MAX && receipt.money_wait.fitting_tokens == UINT32_MAX);
 	assert_true(receipt.queued_ns == UINT64_MAX && receipt.user_name.size == 140);
+	assert_true(receipt.external_id.size == 256 && receipt.error.provider.param.size == 140);
 	assert_true(receipt.error.param.size == 140 && receipt.error.rule.size == 140);
 	assert_true(receipt.miss == MISS_UNKNOWN && receipt.miss_nusd == INT64_MIN && receipt.start == UINT32_MAX);
 	assert_true(receipt.agent.size == 32 && receipt.address.size == 16 && receipt.personal_key_id.size == 140);
@@ -159,6 +160,7 @@ static void keeps_every_field(void **state)
 	size = encode_case(1, record);
 	assert_int_equal(receipt_decode(slice_of(record, (size_t)size), &receipt), 0);
 	assert_null(receipt.team.data);
+	assert_null(receipt.external_id.data);
 	assert_null(receipt.error.code.data);
 	assert_true(slice_equal(receipt.key_id, test_key(4711)));
 	assert_true(slice_equal(receipt.tags[0].name, SLICE("team")));
@@ -255,7 +257,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
  * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts,
  * version 9 two without a provider's id, version 10 one without a wait, version 11 one without a name,
  * version 12 nine without items, checks or a client, and version 13 three without a wait for money or an upstream
- * model.
+ * model. Version 14 added none without an external id.
  */
 static void reads_records_of_version_6(void **state)
 {

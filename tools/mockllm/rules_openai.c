@@ -157,6 +157,8 @@ const struct mock_rule mock_gpt_chat_rules[] = {
 	{"max_tokens", .models = REASONING, .code = "unsupported_parameter",
 		.says = "Unsupported parameter: 'max_tokens' is not supported with this model. Use "
 			"'max_completion_tokens' instead."},
+	{"metadata.*", .unless = "?store=true",
+		.says = "The 'metadata' parameter is only allowed when 'store' is enabled."},
 	{"stop", .models = "gpt-5-|gpt-5.1", UNSUPPORTED},
 	{"messages.*.tool_calls.*.id", AT_MOST(40)},
 	{"messages.*", NEEDS("content|tool_calls|function_call|refusal|audio"),

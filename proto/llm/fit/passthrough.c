@@ -339,6 +339,16 @@ static struct slice map_metadata(struct passthrough *passthrough, json_ref metad
 	return map_object(passthrough, metadata, map_metadata_member);
 }
 
+static struct slice map_chat_metadata(struct passthrough *passthrough, json_ref metadata)
+{
+	const struct json_parser *p = passthrough->p;
+
+	if (!passthrough->fit->rules->needs_store_for_metadata ||
+		json_is(p, json_member(p, 0, SLICE("store")), JSON_TRUE))
+		return FIT_SAME;
+	return fit_map_drop(passthrough, metadata);
+}
+
 static fit_mapper map_choice;
 
 /* Each entry of allowed_tools names its tool as a choice does. */
@@ -404,6 +414,8 @@ int fit_passthrough(struct fit *fit, enum api api, const struct api_request *req
 	if (api == API_MESSAGES) {
 		map_field(&root, SYSTEM, fit_map_content);
 		map_field(&root, METADATA, map_metadata);
+	} else if (api == API_CHAT_COMPLETIONS) {
+		map_field(&root, METADATA, map_chat_metadata);
 	}
 	map_field(&root, api == API_RESPONSES ? INPUT : MESSAGES, fit_map_messages);
 	map_field(&root, USER, map_user);

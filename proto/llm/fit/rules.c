@@ -14,6 +14,7 @@ static const char *const openai_cache_fields[] = {
 const struct fit_rules fit_openai = {
 	OF_OPENAI,
 	.id = {.bytes_max = 40},
+	.needs_store_for_metadata = true,
 	.takes_reasoning_content = true,
 };
 

@@ -42,6 +42,7 @@ struct fit_rules {
 	bool needs_turn;       /* system messages alone are refused */
 	bool needs_one_system; /* before the conversation */
 	bool needs_unique_ids;
+	bool needs_store_for_metadata; /* in a chat */
 	bool ignores_max_completion_tokens;
 	bool takes_unsigned_thoughts; /* in the history, for a model that may think */
 	bool takes_reasoning_content; /* in the history, for a model that wants it back */

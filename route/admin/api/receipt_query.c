@@ -24,6 +24,12 @@ static bool read_text(struct slice value, void *member)
 	return true;
 }
 
+/* A longer id finds the receipt that has its beginning. */
+static bool read_external_id(struct slice value, void *member)
+{
+	return read_text(utf8_cut(value, RECEIPT_EXTERNAL_ID_BYTES_MAX), member);
+}
+
 static bool read_status(struct slice value, void *member)
 {
 	static const char *const classes[] = {"1xx", "2xx", "3xx", "4xx", "5xx", NULL};
@@ -106,6 +112,7 @@ const struct receipt_parameter receipt_parameters[] = {
 	{"team", "string", "A team's id.", EQUALS(TEAM)},
 	{"user", "string", "An end user.", EQUALS(USER)},
 	{"run", "string", "A run's name.", EQUALS(RUN)},
+	{"external_id", "string", "An application's own id of a call.", ALL, read_external_id, AT(filter.external_id)},
 	{"project", "string", "A project's id.", EQUALS(PROJECT)},
 	{"endpoint", "string", "An endpoint, as PROJECT/SLUG.", EQUALS(ENDPOINT)},
 	{"model", "string", "The model that served or was tried last.", EQUALS(MODEL)},

@@ -171,6 +171,8 @@ static void add_where(struct sql *sql, const struct receipt_filter *filter)
 	for (enum dimension dimension = 0; dimension < FILTER_DIMENSIONS; dimension++)
 		if (filter->equals[dimension].data)
 			add_equals(sql, dimension, filter->equals[dimension]);
+	if (filter->external_id.data)
+		sql_add(sql, " AND external_id = $", filter->external_id);
 	if (filter->min_latency_ms)
 		text_format(text, " AND execution_latency_ms >= %" PRIu64, filter->min_latency_ms);
 	if (filter->min_cost_nusd)

@@ -124,7 +124,9 @@ static const char *column_type(const struct reference_row *field)
 	for (size_t i = 0; i < countof(types); i++)
 		if (strcmp(field->format->type, types[i].json) == 0)
 			return types[i].column;
-	return field->format->items || strstr(field->path, "request_id") ? TEXT : NAME;
+	bool is_unique = strstr(field->path, "request_id") || strcmp(field->path, "external_id") == 0;
+
+	return field->format->items || is_unique ? TEXT : NAME;
 }
 
 /* ---- statements ---- */

@@ -121,6 +121,7 @@ static const char *const text_names[SPAN_TEXTS] = {
 	[SPAN_REQUEST_ID] = "tollgate.request_id",
 	[SPAN_ROUTE] = "http.route",
 	[SPAN_WORKSPACE] = "tollgate.workspace",
+	[SPAN_TEAM] = "tollgate.team",
 	[SPAN_KEY] = "tollgate.key_id",
 	[SPAN_CACHE] = "tollgate.cache",
 	[SPAN_PROVIDER] = "tollgate.provider",
@@ -133,6 +134,7 @@ static const char *const text_names[SPAN_TEXTS] = {
 	[SPAN_SCHEME] = "url.scheme",
 	[SPAN_USER] = "user.id",
 	[SPAN_RUN] = "tollgate.run",
+	[SPAN_EXTERNAL_ID] = "tollgate.external_id",
 	[SPAN_TAGS] = "tollgate.tags",
 };
 

@@ -6,7 +6,7 @@
 #include "route/outputs/telemetry/trace_context.h"
 #include "store/api.h"
 
-enum { SPAN_QUEUE_SLOTS = 4096, SPAN_TEXT_BYTES = 1024, SPAN_ONE_TEXT_BYTES_MAX = 256 };
+enum { SPAN_QUEUE_SLOTS = 4096, SPAN_TEXT_BYTES = 1536, SPAN_ONE_TEXT_BYTES_MAX = 256 };
 enum { SPAN_MESSAGES_BYTES_MAX = 64 << 10, SPAN_QUEUE_MESSAGES_BYTES = 4 << 20, SPAN_OWNERS = 4096 };
 enum span_messages { SPAN_INPUT, SPAN_OUTPUT, SPAN_MESSAGES };
 
@@ -16,6 +16,7 @@ enum span_text {
 	SPAN_REQUEST_ID,
 	SPAN_ROUTE,
 	SPAN_WORKSPACE,
+	SPAN_TEAM,
 	SPAN_KEY,
 	SPAN_CACHE,
 	SPAN_PROVIDER,
@@ -28,6 +29,7 @@ enum span_text {
 	SPAN_SCHEME,
 	SPAN_USER,
 	SPAN_RUN,
+	SPAN_EXTERNAL_ID,
 	SPAN_TAGS,
 	SPAN_TEXTS
 };

@@ -31,6 +31,7 @@ struct api_error {
 	struct slice failure;          /* how a provider failed */
 	struct slice own_message;      /* with `failure`: the same in the gateway's words alone */
 	struct slice provider_message; /* without secrets; it may quote a prompt or an answer */
+	const struct error_names *provider_names;
 };
 
 #define API_NO_MEMORY_MESSAGE "The gateway is out of memory. Try again in a moment."

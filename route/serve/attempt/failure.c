@@ -121,6 +121,7 @@ struct api_error failure_error(const struct failure *failure)
 		error.code = failure->code.data ? failure->code : error.code;
 		error.param = failure->param;
 	}
+	error.provider_names = failure->names;
 	error.headers = failure->headers;
 	error.final = failure->too_large || failure->forbids_retry;
 	return error;

@@ -45,6 +45,7 @@ struct failure {
 	struct slice members, headers;   /* the provider's: see struct api_error */
 	struct slice upstream;           /* the provider's own error as JSON */
 	struct slice words;              /* the message of that error; `message` may be this very text */
+	const struct error_names *names; /* of that error; NULL: the provider reported none */
 	const struct api_error *relayed; /* the provider's refusal of the caller's own credential; NULL: it is none */
 	unsigned told_status;            /* for the client; 0: that of `kind` */
 	uint32_t retry_after_s;

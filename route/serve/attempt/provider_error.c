@@ -18,6 +18,7 @@
 
 /* If client and provider use the same API, a rejection of up to MEMBERS_BYTES_MAX keeps the provider's own fields. */
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024, REASON_WAIT_S = 2 };
+enum { NAME_BYTES_MAX = 64 };
 
 #define NO_CREDIT_MESSAGE "The account at the provider has no credit left. Tell the gateway's operator."
 
@@ -44,6 +45,25 @@ static struct slice quote_json(struct attempt *attempt, struct slice json)
 
 	return json.size <= QUOTED_BYTES_MAX ? secrets_remove_from_json(&secrets, json, &attempt->request->arena)
 					     : SLICE_NONE;
+}
+
+static struct slice quote_name(struct attempt *attempt, struct slice name)
+{
+	bool is_identifier = name.size && name.size <= NAME_BYTES_MAX && slice_is_alnum_or(name, "_-.[]");
+
+	return is_identifier ? provider_quote(attempt, name) : SLICE_NONE;
+}
+
+/* NULL: out of memory, and the receipt does without. */
+static const struct error_names *quote_names(struct attempt *attempt, const struct provider_error *error)
+{
+	struct error_names *names = arena_alloc(&attempt->request->arena, sizeof(*names));
+
+	if (names)
+		*names = (struct error_names){.code = quote_name(attempt, error->code),
+			.type = quote_name(attempt, error->type),
+			.param = quote_name(attempt, error->param)};
+	return names;
 }
 
 /* Returns the object's members without the braces around them. */
@@ -392,7 +412,8 @@ static void relay(struct attempt *attempt, const struct error_reading *reading)
 		.relayed = true,
 		.failure = name,
 		.own_message = message,
-		.provider_message = status == 429 ? words : SLICE_NONE};
+		.provider_message = status == 429 ? words : SLICE_NONE,
+		.provider_names = quote_names(attempt, error)};
 	attempt->from_head.limit_headers = provider_head_limits(attempt, true);
 	attempt_fail(attempt, FAILURE_REFUSED_REQUEST, message);
 	failure->name = name;
@@ -464,6 +485,7 @@ static void take_error(struct attempt *attempt, const struct error_reading *read
 	failure->only_this_call = means >= 500 && reading->cause != CAUSE_UNKNOWN && !is_filtered(reading->cause);
 	failure->upstream = quote_json(attempt, error->raw);
 	failure->words = provider_quote(attempt, error->message);
+	failure->names = quote_names(attempt, error);
 	if (!is_inner(attempt) || (means == 429 && head_states_wait(attempt)))
 		failure->retry_after_s =
 			retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));

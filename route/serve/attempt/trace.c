@@ -137,7 +137,7 @@ static void describe(const struct attempt *attempt, struct span *span)
 	span_set_text(span, SPAN_REQUEST_MODEL, slice_of_string(candidate->deployment->upstream_model));
 }
 
-void trace_push_attempts(const struct attempt *last, struct slice run)
+void trace_push_attempts(const struct attempt *last, const struct receipt *receipt)
 {
 	const struct request *request = last->request;
 	const struct trace *trace = request->trace;
@@ -152,10 +152,10 @@ void trace_push_attempts(const struct attempt *last, struct slice run)
 			continue;
 		span->context = traced->context;
 		span->parent_id = trace->context.span_id;
+		trace_name_caller(span, request, receipt);
 		describe(traced->attempt, span);
 		span_set_text(span, SPAN_MODEL, traced->response_model);
 		span_set_text(span, SPAN_RESPONSE_ID, traced->response_id);
-		span_set_text(span, SPAN_RUN, run);
 		span->numbers[SPAN_ATTEMPT_NUSD] = (uint64_t)traced->cost_nusd;
 		span->owner = workspace_held_owner(request->worker->services, request->key->workspace).id % SPAN_OWNERS;
 		span_add_messages(

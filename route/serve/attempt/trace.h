@@ -18,6 +18,6 @@ void trace_note_response(const struct attempt *attempt, struct slice model, stru
 
 /* The request must have a trace for these. `last` is the attempt whose response the client got. */
 void trace_note_cost(const struct attempt *attempt, int64_t nusd);
-void trace_push_attempts(const struct attempt *last, struct slice run);
+void trace_push_attempts(const struct attempt *last, const struct receipt *receipt);
 
 #endif

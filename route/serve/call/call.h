@@ -135,6 +135,7 @@ struct call {
 	enum call_step step;
 	bool waiting;
 	bool counts_as_socket;
+	bool has_id_header;         /* its external id goes before one in the body */
 	enum call_step stored_step; /* see call_stored_waker() */
 	enum call_step after_await; /* see call_end_await() */
 	struct list link;           /* in shard->revocation */

@@ -94,6 +94,7 @@ void call_begin_interim(const struct call *call, struct receipt *receipt)
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->user = call->receipt.user;
 	receipt->run = call->receipt.run;
+	receipt->external_id = call->receipt.external_id;
 	receipt->address = call->receipt.address;
 	receipt->agent = call->receipt.agent;
 	receipt->latency_ns = request_now_ns(call->request) - call->request->received_ns;

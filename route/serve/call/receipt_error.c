@@ -70,5 +70,6 @@ struct receipt_error receipt_error_of(struct call *call)
 		.message = message_of(call),
 		.scope = slice_of_string(error->scope),
 		.param = error->param,
-		.rule = error->rule};
+		.rule = error->rule,
+		.provider = error->provider_names ? *error->provider_names : (struct error_names){}};
 }

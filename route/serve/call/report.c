@@ -48,6 +48,16 @@ static void set_tags(struct span *span, const struct receipt *receipt)
 	span_set_text(span, SPAN_TAGS, slice_of(memory, whole_bytes));
 }
 
+void trace_name_caller(struct span *span, const struct request *request, const struct receipt *receipt)
+{
+	span_set_text(span, SPAN_WORKSPACE, slice_of_string(request->key->workspace));
+	span_set_text(span, SPAN_TEAM, slice_of_string(request->key->team));
+	span_set_text(span, SPAN_KEY, slice_of_string(request->key->id));
+	span_set_text(span, SPAN_RUN, receipt->run);
+	span_set_text(span, SPAN_EXTERNAL_ID, receipt->external_id);
+	set_tags(span, receipt);
+}
+
 static void push_span(const struct call *call, const struct trace *trace)
 {
 	const struct request *request = call->request;
@@ -65,10 +75,9 @@ static void push_span(const struct call *call, const struct trace *trace)
 	span->numbers[SPAN_STATUS] = request->status;
 	span->numbers[SPAN_OVERHEAD_NS] = call->overhead_ns;
 	span->numbers[SPAN_COST_NUSD] = (uint64_t)call->charge.cost.total_nusd;
+	trace_name_caller(span, request, &call->receipt);
 	span_set_text(span, SPAN_REQUEST_ID, request_id(request));
 	span_set_text(span, SPAN_ROUTE, request->route->path);
-	span_set_text(span, SPAN_WORKSPACE, slice_of_string(request->key->workspace));
-	span_set_text(span, SPAN_KEY, slice_of_string(request->key->id));
 	span_set_text(span, SPAN_CACHE, call->receipt.cache_status);
 	span_set_text(span, SPAN_ERROR, request->cause);
 	span_set_text(span, SPAN_MODEL, call->receipt.winner);
@@ -76,8 +85,6 @@ static void push_span(const struct call *call, const struct trace *trace)
 	span_set_text(span, SPAN_SCHEME, request->http->over_tls ? SLICE("https") : SLICE("http"));
 	span_set_text(span, SPAN_PATH, request->http->head.path);
 	span_set_text(span, SPAN_USER, call->receipt.user);
-	span_set_text(span, SPAN_RUN, call->receipt.run);
-	set_tags(span, &call->receipt);
 	span_queue_push(queue);
 }
 

@@ -147,8 +147,10 @@ uint32_t call_budgeted_tags(const struct call *call); /* a bit for each of the w
 
 /* ---- run_name.c, run.c ---- */
 
-/* Sets receipt.run from the request's headers. Returns CALL_NEXT or CALL_REFUSE. */
+/* Sets receipt.run and receipt.external_id from the request's headers. Returns CALL_NEXT or CALL_REFUSE. */
 enum call_step call_name_run(struct call *call);
+/* Takes those of the body, which may be empty, unless a header goes first. False: out of memory. */
+bool call_take_body_names(struct call *call, struct slice run, struct slice external_id);
 
 bool call_open_run(struct call *call); /* sets call->run; false: out of memory */
 

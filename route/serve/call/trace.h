@@ -30,6 +30,9 @@ static inline uint64_t trace_new_id(const struct request *request)
 	return 1 + rand_below(&request->worker->shard->rand, UINT64_MAX);
 }
 
-void trace_init(struct trace *trace, const struct request *request); /* report.c */
+/* report.c */
+void trace_init(struct trace *trace, const struct request *request);
+/* A collector routes each span by itself, so each says whose it is. Call it first: later texts may find no room. */
+void trace_name_caller(struct span *span, const struct request *request, const struct receipt *receipt);
 
 #endif

@@ -88,7 +88,7 @@ void call_count_and_log(struct model_call *call)
 	if (!request->trace || !call->attempts.latest)
 		return;
 	trace_note_cost(call->attempts.latest, call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
-	trace_push_attempts(call->attempts.latest, call->base.receipt.run);
+	trace_push_attempts(call->attempts.latest, &call->base.receipt);
 }
 
 /* ---- over all shards ---- */

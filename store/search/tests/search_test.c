@@ -17,7 +17,7 @@
 #include "store/search/summaries.h"
 #include "store/tests/receipts.h"
 
-enum { SEED = 7, RECEIPTS = 3 * SEGMENT_ROWS + 2000, APART_S = 10, RARE_EVERY = 5003, QUERIES = 75 };
+enum { SEED = 7, RECEIPTS = 3 * SEGMENT_ROWS + 2000, APART_S = 10, RARE_EVERY = 5003, QUERIES = 85 };
 
 #define FIRST_NS (TEST_FIRST_S * NS_PER_S)
 #define SPAN_NS (NS_PER_S * RECEIPTS * APART_S)
@@ -43,6 +43,7 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	receipt->user = n % 9 ? slice_of_string(user) : SLICE_NONE;
 	receipt->team = n % 5 == 1 ? SLICE("red") : n % 5 == 2 ? SLICE("blue") : n % 5 ? SLICE("green") : SLICE_NONE;
 	receipt->address = n % 4 ? slice_of(n % 4 == 1 ? "\x0a\0\0\1" : "\x0a\0\0\2", 4) : SLICE_NONE;
+	receipt->external_id = n % 2 ? receipt->user : SLICE_NONE;
 	receipt->miss = (uint8_t)(n % MISS_COUNT);
 	receipt->miss_nusd = (int64_t)n * receipt->miss;
 	receipt->cache_write_tokens = n % 50;
@@ -139,14 +140,17 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("phone")}, {.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("")},
 		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("email,phone")},
 		{.equals[DIMENSION_ADDRESS] = SLICE_INIT("10.0.0.2")},
-		{.equals[DIMENSION_MISS] = SLICE_INIT("expired")}};
+		{.equals[DIMENSION_MISS] = SLICE_INIT("expired")}, {.external_id = SLICE_INIT("user-5")},
+		{.external_id = SLICE_INIT("absent")}, {.external_id = SLICE_INIT("")},
+		{.external_id = SLICE_INIT("user-7"), .equals[DIMENSION_TEAM] = SLICE_INIT("green")}};
 	static const struct bounds bounds[] = {
 		{true, 4, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("green"), SLICE_INIT("blue")},
 			{SLICE_INIT("main"), SLICE_INIT("main"), SLICE_INIT("absent"), SLICE_INIT("main")}},
 		{false, 1, {SLICE_INIT("main")}, {SLICE_INIT("main")}}, {.of_teams = true}};
 	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
 		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
-	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 13], .by = n / 3 % DIMENSION_NONE};
+	struct store_query query = {
+		.kind = kinds[n % 5], .filter = filters[n % countof(filters)], .by = n / 3 % DIMENSION_NONE};
 	struct rand rand;
 
 	rand_seed(&rand, SEED + n);

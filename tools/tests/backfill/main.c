@@ -1,7 +1,8 @@
 /*
  * backfill: makes a store with a past. It copies random receipts of a stopped gateway into a data_dir that has none,
  * spread over the last days with a rhythm of day and night. Only ids, times, latencies, further end users (not with
- * --same-users) and, if asked for, runs are invented.
+ * --same-users) and, if asked for, runs are invented. With --external-ids, the n-th receipt has the id
+ * trace-N, where N has 26 digits.
  */
 #include "core/clock.h"
 #include "store/commit.h"
@@ -19,7 +20,7 @@ enum { SAMPLES_MAX = 65536, GROUP_RECEIPTS = 8, JOURNAL_BYTES = 1 << 20, BUSIEST
 struct backfill {
 	struct rand rand;
 	uint64_t count, days, runs;
-	bool same_users;
+	bool same_users, external_ids;
 	unsigned sample_count;
 	struct slice samples[SAMPLES_MAX]; /* records, from the heap */
 	struct slice sample;               /* the one that was copied last */
@@ -127,6 +128,7 @@ static void append_copy(struct backfill *fill, struct journal *journal, uint64_t
 	const uint64_t run = number * fill->runs / fill->count;
 	char *room = journal_reserve(journal, RECEIPT_BYTES_MAX), user[256];
 	LOCAL_TEXT(run_name, 64);
+	LOCAL_TEXT(external_id, 64);
 	struct receipt receipt;
 
 	if (!fill->runs || !number || run != (number - 1) * fill->runs / fill->count)
@@ -137,6 +139,10 @@ static void append_copy(struct backfill *fill, struct journal *journal, uint64_t
 		/* As with agents' sessions, the order of the names is not that of time. */
 		text_format(&run_name, "%08x-run-%020llu", (uint32_t)run * 2654435761u, (unsigned long long)run);
 		receipt.run = text_slice(&run_name);
+	}
+	if (fill->external_ids) {
+		text_format(&external_id, "trace-%026llu", (unsigned long long)number);
+		receipt.external_id = text_slice(&external_id);
 	}
 	receipt.wall_ns = wall_ns;
 	receipt.request_id = ulid_make(&fill->rand, wall_ns);
@@ -196,16 +202,22 @@ static uint64_t read_number(const char *text, unsigned long max)
 	return number;
 }
 
+static bool take_last(int *argc, char **argv, const char *option)
+{
+	bool is_given = strcmp(argv[*argc - 1], option) == 0;
+
+	*argc -= is_given;
+	return is_given;
+}
+
 int main(int argc, char **argv)
 {
-	const bool same_users = strcmp(argv[argc - 1], "--same-users") == 0;
-	struct backfill *fill;
+	struct backfill *fill = allocate(1, sizeof(*fill));
 
-	argc -= same_users;
+	fill->external_ids = take_last(&argc, argv, "--external-ids");
+	fill->same_users = take_last(&argc, argv, "--same-users");
 	if (argc != 6 && argc != 7)
-		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED [RUNS] [--same-users]");
-	fill = allocate(1, sizeof(*fill));
-	fill->same_users = same_users;
+		errx(2, "usage: backfill DATA_DIR NEW_DATA_DIR RECEIPTS DAYS SEED [RUNS] [--same-users] [--external-ids]");
 	fill->count = read_number(argv[3], 1000000000);
 	fill->days = read_number(argv[4], 3650);
 	fill->runs = argc == 7 ? read_number(argv[6], fill->count) : 0;

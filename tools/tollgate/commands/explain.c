@@ -38,7 +38,9 @@ static void print_error(const struct client *client)
 {
 	static const struct {
 		const char *before, *name;
-	} parts[] = {{" ", "code"}, {", kind ", "kind"}, {", scope ", "scope"}, {": ", "message"}};
+	} parts[] = {{" ", "code"}, {", kind ", "kind"}, {", scope ", "scope"}, {": ", "message"},
+		{"\nthe provider's code: ", "provider_code"}, {"\nthe provider's type: ", "provider_type"},
+		{"\nthe provider's parameter: ", "provider_param"}};
 	const struct json_parser *p = client->parser;
 	json_ref error = json_member(p, 0, SLICE("error"));
 
@@ -194,6 +196,19 @@ static void print_time(const struct client *client)
 			ms_at(client, 0, "execution.latency_ms") - last_ms, &end_ms);
 }
 
+/* Reading stored content is audited, so the command does not look whether there is any. */
+static void print_where_message_is(const struct client *client)
+{
+	bool has_answered = false;
+
+	for (json_ref attempt = json_first(client->parser, client_find(client, 0, "fallback.attempts"));
+		attempt != JSON_NONE; attempt = json_next(client->parser, attempt))
+		has_answered = client_find(client, attempt, "status") != JSON_NONE;
+	if (has_answered && client_find(client, 0, "error") != JSON_NONE)
+		puts("\nThe provider's own message is kept only with retention.store_prompts or retention.store_responses.\n"
+		     "`tollgate receipts ID --content` then shows it.");
+}
+
 static void print_deployment_errors(const struct client *client)
 {
 	LOCAL_TEXT(lines, 8192);
@@ -227,6 +242,7 @@ static bool explain(struct client *client, const struct arguments *arguments)
 	if (!client_get(client, path) || !print_cost(client))
 		return false;
 	print_time(client);
+	print_where_message_is(client);
 	print_deployment_errors(client);
 	return true;
 }

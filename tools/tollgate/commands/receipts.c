@@ -269,6 +269,7 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 		{"team", argument(r->arguments, "team")},
 		{"tag", argument(r->arguments, "tag")},
 		{"run", argument(r->arguments, "run")},
+		{"external_id", argument(r->arguments, "external-id")},
 		{"since", since},
 		{"until", until},
 		{"fallback", argument(r->arguments, "fallback")},
@@ -326,7 +327,7 @@ static int show_receipts(const struct arguments *arguments)
 static const struct command_option options[] = {
 	{"id", "ID", "one complete receipt, by its request id (req_...), which can also stand alone",
 		.excludes = "key model user team tag run since until fallback cache status error-code agent address "
-			    "personal-key prompt-cache-miss node limit follow format",
+			    "external-id personal-key prompt-cache-miss node limit follow format",
 		.is_operand = true},
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
@@ -337,6 +338,7 @@ static const struct command_option options[] = {
 	{"team", "ID", .help = "of one team"},
 	{"tag", "NAME=VALUE", .help = "with this tag"},
 	{"run", "NAME", .help = "of one run"},
+	{"external-id", "ID", .help = "with this id of the application's own, such as a trace id"},
 	{"since", "TIME", .help = "since then: 2026-01-31T12:00:00Z, or 30s, 15m, 24h, 7d ago"},
 	{"until", "TIME", "up to then", .excludes = "follow"},
 	{"fallback", "BOOL", "whether a retry or a fallback was tried", .choices = "true false"},

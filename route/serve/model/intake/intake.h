@@ -11,6 +11,8 @@ void body_forget_later(struct model_call *call); /* its stream is committed */
 
 /* litellm.c. Takes LiteLLM's own fields out of a payload that the view holds, and adds their tags to `tags`. */
 bool litellm_take_fields(struct payload *payload, struct slice *tags, struct api_error *refusal);
+/* Takes the run and the external id from the `metadata` of the view. False: out of memory. */
+bool litellm_take_names(struct call *call, const struct json_parser *json);
 
 /* user.c, for CALL_READ. The first is part of its work, and the second follows on the shard. */
 call_step_function body_user_read, body_user_find, step_body_user_found;

@@ -4,6 +4,7 @@
  */
 #include "route/serve/model/intake/intake.h"
 
+#include "proto/llm/chat/chat.h"
 #include "proto/llm/known/members.h"
 
 static json_ref tags_in(const struct json_parser *json, json_ref metadata)
@@ -75,6 +76,14 @@ static bool take_fields(struct payload *payload, struct slice *tags, struct api_
 		return api_error_refuse_memory(refusal);
 	payload->body = body;
 	return payload_read(payload, refusal);
+}
+
+bool litellm_take_names(struct call *call, const struct json_parser *json)
+{
+	json_ref metadata = json_member(json, 0, SLICE("metadata"));
+
+	return call_take_body_names(call, chat_member_text(json, metadata, SLICE("session_id")),
+		chat_member_text(json, metadata, SLICE("trace_id")));
 }
 
 /* A form has no arrays, and loses these fields when it is written. */

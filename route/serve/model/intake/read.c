@@ -150,6 +150,8 @@ static enum call_step read_call(struct call *base)
 	struct payload *payload = &model_call_of(base)->payload;
 	enum call_step next = read_body(base, &base->tags_header);
 
+	if (next == CALL_NEXT && payload->may_be_for_litellm && !litellm_take_names(base, payload->json))
+		return call_refuse_memory(base);
 	if (next == CALL_NEXT && payload->api == API_EMBEDDINGS && !payload_measure_vectors(payload, &base->error))
 		return CALL_REFUSE;
 	return next == CALL_NEXT && body_may_name_user(model_call_of(base)) ? body_user_read(base) : next;

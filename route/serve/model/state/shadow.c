@@ -55,6 +55,7 @@ void shadow_attribute(struct model_call *shadow, const struct model_call *origin
 	shadow->base.user = original->base.user;
 	shadow->base.receipt.user = original->base.receipt.user;
 	shadow->base.receipt.run = original->base.receipt.run;
+	shadow->base.receipt.external_id = original->base.receipt.external_id;
 	shadow->base.tags_header = original->base.tags_header;
 }
 

@@ -113,6 +113,7 @@ export interface Receipt {
   user?: string;
   user_name?: string;
   run?: string | null;
+  external_id?: string;
   personal_key_id?: string;
   client?: { address: string | null; agent: string | null } | null;
   prompt_cache?: { miss: string | null; miss_usd: Nusd | null } | null;
@@ -128,6 +129,9 @@ export interface Receipt {
     scope: string | null;
     param: string | null;
     rule: string | null;
+    provider_code?: string;
+    provider_type?: string;
+    provider_param?: string;
   } | null;
   routing: { strategy: string | null; requested_model: string | null; winner: string | null; reason: string | null };
   execution: {

@@ -46,6 +46,7 @@ export function useReceiptFilters(shown: string[]) {
     { path: "team", label: "Team" },
     { path: "user", label: "User" },
     { path: "run", label: "Run" },
+    { path: "external_id", label: "External id" },
     { path: "agent", label: "Agent" },
     { path: "address", label: "Address" },
     { path: "personal_key", label: "Personal key" },

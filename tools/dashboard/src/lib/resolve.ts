@@ -77,9 +77,9 @@ const KINDS: Record<string, Kind | undefined> = {
   key: { searches: [keys], noun: ["key", "keys"] },
   search: {
     searches: [people, keys],
-    lookups: [recorded("run", "/admin/receipts")],
-    noun: ["person, key or run", "people or keys"],
-    clears: { user: "", key: "", run: "" },
+    lookups: [recorded("run", "/admin/receipts"), recorded("external_id", "/admin/receipts")],
+    noun: ["person, key, run or external id", "people or keys"],
+    clears: { user: "", key: "", run: "", external_id: "" },
   },
   user: { searches: [people] },
   team: { lookups: [listed("team", "/admin/teams", ALL)] },

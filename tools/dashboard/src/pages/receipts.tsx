@@ -21,7 +21,12 @@ import { zoned } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 50;
-const SEARCH: Field = { path: "search", label: "Search", placeholder: "Person, key, run or request id", wide: true };
+const SEARCH: Field = {
+  path: "search",
+  label: "Search",
+  placeholder: "Person, key, run, request id or external id",
+  wide: true,
+};
 
 function Histogram({ query }: { query: Query }) {
   const histogram = useGet<{ step_seconds: number; data: { time: string; requests: number; errors: number }[] }>(

@@ -228,7 +228,7 @@ const names = {
     for (const email of [undefined, "x".repeat(129), "a\nb", 7]) assert.equal(await nameIn(email), undefined);
     assert.match(
       `${(await get(world, "/admin/receipts?format=csv")).body}`,
-      /,user_name,upstream_model\r\n[^]*,"ada@example.com","mock"\r\n/,
+      /,user_name,upstream_model,external_id\r\n[^]*,"ada@example.com","mock",""\r\n/,
     );
     await world.crash();
     await isNamed(world, "ada", "ada@example.com");

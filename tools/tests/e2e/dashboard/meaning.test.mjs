@@ -128,7 +128,7 @@ const tests = {
     await enter(tab, "Search", "of somebody else");
     assert.deepEqual(Object.keys(address(tab)), ["key"], "a search takes the place of the one before");
     await enter(tab, "Search", "nobody");
-    await tab.sees("No person, key or run matches.");
+    await tab.sees("No person, key, run or external id matches.");
     const [{ request_id }] = (await admin(world, "GET", "receipts?run=refactor-7")).data;
     await enter(tab, "Search", ` "${request_id}"`);
     assert.deepEqual([address(tab).id, await tab.fact("Run")], [request_id, "refactor-7"]);

@@ -85,7 +85,17 @@ async function usualTraffic(world) {
 // `edit` changes the configuration, and `traffic` makes the sample's calls. Only receipts go over from the first gateway.
 export async function openWeek(
   build,
-  { seed = 1, receipts = 3000, days = 7, runs, shards = 1, edit = (yaml) => yaml, traffic = usualTraffic, env } = {},
+  {
+    seed = 1,
+    receipts = 3000,
+    days = 7,
+    runs,
+    externalIds,
+    shards = 1,
+    edit = (yaml) => yaml,
+    traffic = usualTraffic,
+    env,
+  } = {},
 ) {
   const mock = await startMock(build),
     world = await openGateway(build, undefined, { env, after: mock.stop });
@@ -98,7 +108,10 @@ export async function openWeek(
     await traffic(world);
     await world.stop();
     fs.renameSync(data, sample);
-    const filled = await run(`${build}/backfill`, [sample, data, receipts, days, seed, runs ?? []].flat().map(String));
+    const filled = await run(
+      `${build}/backfill`,
+      [sample, data, receipts, days, seed, runs ?? [], externalIds ? "--external-ids" : []].flat().map(String),
+    );
     assert.equal(filled.code, 0, filled.stderr);
   }
   await world.start();
