@@ -203,13 +203,13 @@ static bool plan_search(struct mock_turn *turn, const struct json_parser *p)
 {
 	turn->kind = MOCK_TURN_SEARCH;
 	turn->lists_sources = mock_find_text(p, 0, "include.*", SLICE("web_search_call.action.sources")) != JSON_NONE;
-	return mock_find(p, 0, "tools.*.?type=web_search") != JSON_NONE ||
+	return mock_find(p, 0, "tools.*.?type=web_search|web_search_20250305") != JSON_NONE ||
 	       mock_find(p, 0, "tools.*.googleSearch") != JSON_NONE;
 }
 
 /*
- * Before Gemini 3, Google bills one search for the request. Opening a page and repeating a query are free. At OpenAI
- * the two calls run four searches, which only `tool_usage` tells.
+ * Before Gemini 3, Google bills one search for the request. Opening a page, repeating a query and a search that
+ * fails are free. At OpenAI the two calls run four searches, which only `tool_usage` tells.
  */
 static unsigned billed_searches(const struct mock_request *r, const struct mock_turn *turn)
 {
@@ -217,7 +217,7 @@ static unsigned billed_searches(const struct mock_request *r, const struct mock_
 		return 0;
 	if (r->path == MOCK_RESPONSES)
 		return 4;
-	return mock_model_is(r, "gemini-2.") ? 1 : 2;
+	return r->path == MOCK_MESSAGES || mock_model_is(r, "gemini-2.") ? 1 : 2;
 }
 
 static void take_cache_use(struct mock_turn *turn, const struct mock_request *r)

@@ -46,6 +46,26 @@ struct form {
 	EVENT("message_delta", ",'delta':{'stop_reason':'$(" reason "|max_tokens)','stop_sequence':null$J},"           \
 			       "'usage':{'output_tokens':$O,'output_tokens_details':{'thinking_tokens':$T}}")
 
+/* Claude makes two searches at once, of which the second fails, and cites a page for the middle one of three texts. */
+#define SEARCH_CALL(number, input)                                                                                     \
+	"'type':'server_tool_use','id':'srvtoolu_$d" number "','name':'web_search','input':" input
+#define SEARCH_RESULT(number, content)                                                                                 \
+	"'type':'web_search_tool_result','tool_use_id':'srvtoolu_$d" number "','content':" content
+#define PAGE(url, title)                                                                                               \
+	"{'type':'web_search_result','url':'" url "','title':'" title                                                  \
+	"','encrypted_content':'c2VhbGVk','page_age':null}"
+#define FOUND SEARCH_RESULT("0", "[" PAGE("https://a.example/", "A") "," PAGE("https://b.example/", "B") "]")
+#define NOT_FOUND SEARCH_RESULT("1", "{'type':'web_search_tool_result_error','error_code':'max_uses_exceeded'}")
+#define CITED_PAGE                                                                                                     \
+	"{'type':'web_search_result_location','url':'https://a.example/','title':'A','cited_text':'Bern','encrypted_index':'aW5kZXg='}"
+#define BLOCK(block, deltas) START("$x", block) deltas STOP("$x") "$+"
+#define SAID(text) BLOCK("'type':'text','text':''", DELTA("$x", "'type':'text_delta','text':'" text "'"))
+#define QUERY(number, query)                                                                                           \
+	BLOCK(SEARCH_CALL(number, "{}"),                                                                               \
+		DELTA("$x", "'type':'input_json_delta','partial_json':'{\\'query'")                                    \
+			DELTA("$x", "'type':'input_json_delta','partial_json':'\\': \\'" query "\\'}'"))
+#define SEARCH_USAGE "'output_tokens':$O,'server_tool_use':{'web_search_requests':$B,'web_fetch_requests':0}"
+
 static const struct form messages = {
 	.begin = EVENT("message_start",
 		",'message':{'id':'msg_$d','type':'message','role':'assistant','model':'$m','content':[],"
@@ -61,6 +81,19 @@ static const struct form messages = {
 		STOP("$x") FINISH("end_turn")},
 	.blocks[MOCK_TURN_CALL] = {START("$x", "'type':'tool_use','id':'toolu_$d','name':$n,'input':{}"),
 		DELTA("$x", "'type':'input_json_delta','partial_json':$p"), STOP("$x") FINISH("tool_use")},
+	.blocks[MOCK_TURN_SEARCH] = {SAID("Grüezi. ") QUERY("0", "lanes") QUERY("1", "tolls") BLOCK(FOUND, "")
+					     BLOCK(NOT_FOUND, "") SAID("Voilà: ")
+						     START("$x", "'type':'text','text':'','citations':[]") DELTA(
+							     "$x", "'type':'citations_delta','citation':" CITED_PAGE),
+		DELTA("$x", "'type':'text_delta','text':$p"),
+		STOP("$x") "$+" SAID(" Adieu.") EVENT("message_delta",
+			",'delta':{'stop_reason':'end_turn','stop_sequence':null},'usage':{" SEARCH_USAGE "}")},
+	.whole_search = "{'id':'msg_$d','type':'message','role':'assistant','model':'$m','content':[{'type':'text','text':'Grüezi. '},{" SEARCH_CALL(
+		"0", "{'query':'lanes'}") "},{" SEARCH_CALL("1",
+		"{'query':'tolls'}") "},{" FOUND "},{" NOT_FOUND
+				     "},{'type':'text','text':'Voilà: '},{'type':'text','text':$c,'citations':[" CITED_PAGE
+				     "]},{'type':'text','text':' Adieu.'}],'stop_reason':'end_turn','stop_sequence':null,'usage':{'input_tokens':$F,'cache_read_input_tokens':$C,'cache_creation_input_tokens':$W," SEARCH_USAGE
+				     "}}",
 	.end = EVENT("message_stop", ""),
 };
 

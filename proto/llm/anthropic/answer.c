@@ -2,6 +2,7 @@
 #include "proto/llm/anthropic/anthropic.h"
 
 #include "core/arena_text.h"
+#include "proto/llm/anthropic/search.h"
 #include "proto/llm/chat/signature.h"
 
 static int read_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
@@ -33,6 +34,27 @@ static int read_block(const struct json_parser *p, struct chat *chat, struct cha
 	return chat_add_output(chat, answer, &part);
 }
 
+static int read_blocks(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref content)
+{
+	struct text joined = {};
+	bool searched = false;
+	int err = 0;
+
+	for (json_ref b = json_first(p, content); b != JSON_NONE && !err; b = json_next(p, b)) {
+		if (chat_is_type(p, b, "web_search_tool_result") && chat->search_form != CHAT_SEARCH_BY_BLOCKS) {
+			searched = true;
+			err = anthropic_add_search(p, chat, answer, b);
+		} else if (searched && chat_is_type(p, b, "text")) {
+			err = anthropic_add_cited_text(p, chat, answer, &joined, b);
+		} else {
+			err = read_block(p, chat, answer, b);
+		}
+	}
+	if (searched && anthropic_has_paused(p, 0))
+		answer->finish = CHAT_FINISH_LENGTH;
+	return err;
+}
+
 int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	json_ref content = json_member(p, 0, SLICE("content"));
@@ -45,9 +67,7 @@ int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct
 	answer->id = chat_member_text(p, 0, SLICE("id"));
 	answer->usage = figures.usage;
 	answer->finish = anthropic_finish(chat_member_text(p, 0, SLICE("stop_reason")));
-	for (json_ref b = json_first(p, content); b != JSON_NONE && !err; b = json_next(p, b))
-		err = read_block(p, chat, answer, b);
-	return err;
+	return read_blocks(p, chat, answer, content);
 }
 
 void anthropic_write_usage(const struct usage *usage, struct text *t)

@@ -154,7 +154,8 @@ void anthropic_edit_event(const struct json_parser *p, struct slice model_json, 
 
 const struct chat_dialect chat_anthropic = {
 	.name = "anthropic",
-	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_SCHEMA | CHAT_PREFILL,
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_SCHEMA | CHAT_PREFILL |
+	       CHAT_FILE_URLS | CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS,
 	.read_request = anthropic_read_request,
 	.write_request = anthropic_write_request,
 	.read_answer = anthropic_read_answer,

@@ -1,5 +1,6 @@
 /* Reads a request in Anthropic's dialect (Messages) into the form of a chat. */
 #include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/chat/search.h"
 
 #include "core/arena_text.h"
 #include "proto/llm/chat/deferred.h"
@@ -38,8 +39,10 @@ static int read_source(struct chat_reading *r, struct chat_part *part, json_ref 
 		return 0;
 	}
 	part->url = chat_member_text(r->p, source, SLICE("url"));
-	if (!slice_equal(type, SLICE("url")) || !part->url.size || part->kind == CHAT_FILE)
+	if (!slice_equal(type, SLICE("url")) || !part->url.size)
 		chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
+	else if (part->kind == CHAT_FILE)
+		chat_need(r->chat, CHAT_FILE_URLS, SLICE("messages"));
 	return 0;
 }
 
@@ -283,21 +286,14 @@ static int read_system(struct chat_reading *r)
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */
 
-static struct slice domains_of(const struct json_parser *p, json_ref tool, struct slice key)
-{
-	json_ref list = json_member(p, tool, key);
-
-	return json_is(p, list, JSON_ARRAY) && !json_count(p, list) ? SLICE_NONE : chat_member_json(p, tool, key);
-}
-
 static int read_search_tool(struct chat_reading *r, json_ref value)
 {
 	struct chat_search_tool *search = arena_alloc(r->chat->arena, sizeof(*search));
 
 	if (!search)
 		return -ENOMEM;
-	*search = (struct chat_search_tool){.allowed_domains = domains_of(r->p, value, SLICE("allowed_domains")),
-		.blocked_domains = domains_of(r->p, value, SLICE("blocked_domains")),
+	*search = (struct chat_search_tool){.allowed_domains = chat_search_domains(r->p, value, SLICE("allowed_domains")),
+		.blocked_domains = chat_search_domains(r->p, value, SLICE("blocked_domains")),
 		.user_location = chat_member_json(r->p, value, SLICE("user_location")),
 		.max_uses = chat_member_json(r->p, value, SLICE("max_uses"))};
 	r->chat->search = search;
@@ -307,15 +303,8 @@ static int read_search_tool(struct chat_reading *r, json_ref value)
 /* When the tools and the choice among them are read. */
 static void settle_search(struct chat *chat)
 {
-	struct chat_search_tool *search = chat->search;
-
-	chat_need(chat, CHAT_WEB_SEARCH, SLICE("tools"));
-	if (chat->tools || search->allowed_domains.data || search->blocked_domains.data)
-		chat_need(chat, CHAT_SEARCH_OPTIONS, SLICE("tools"));
-	search->forced = (chat->choice == CHAT_CHOICE_TOOL && slice_equal(chat->choice_name, SLICE("web_search"))) ||
-			 (chat->choice == CHAT_CHOICE_REQUIRED && !chat->tools);
-	if (search->forced)
-		chat->choice = CHAT_CHOICE_UNSAID;
+	chat->search->forced = chat->choice == CHAT_CHOICE_TOOL && slice_equal(chat->choice_name, SLICE("web_search"));
+	chat_need_search(chat, SLICE("tools"));
 }
 
 static int read_tool(struct chat_reading *r, json_ref value)

@@ -1,5 +1,6 @@
 /* Streams in Anthropic's dialect (Messages), event by event: taken apart, and put together. */
 #include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/anthropic/search.h"
 #include "proto/llm/chat/signature.h"
 
 #include <assert.h>
@@ -89,6 +90,8 @@ static void read_message_delta(struct chat_reader *reader, const struct json_par
 	reader->usage = anthropic_read_usage(p, json_member(p, 0, SLICE("usage")), reader->raw);
 	anthropic_note_container(p, delta, &reader->usage);
 	anthropic_note_refusal(p, delta, &reader->usage);
+	if (reader->may_search && anthropic_has_paused(p, delta))
+		event.finish = CHAT_FINISH_LENGTH;
 	if (event.finish != CHAT_FINISH_NONE)
 		sink->event(sink, &event);
 }
@@ -111,6 +114,8 @@ int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
+	if (reader->may_search && anthropic_read_search_event(&(struct chat_telling){p, sink, reader, 0}, type) < 0)
+		return -ENOMEM;
 	if (slice_equal(type, SLICE("content_block_delta")))
 		return read_block_delta(reader, p, sink);
 	if (slice_equal(type, SLICE("content_block_start")))
@@ -139,7 +144,7 @@ bool anthropic_find_delta(struct chat_reader *reader, const struct json_parser *
 	json_ref object = json_member(p, 0, SLICE("delta"));
 	struct slice type = chat_member_text(p, object, SLICE("type")), key;
 
-	if (!slice_equal(chat_member_text(p, 0, SLICE("type")), SLICE("content_block_delta")))
+	if (reader->may_search || !slice_equal(chat_member_text(p, 0, SLICE("type")), SLICE("content_block_delta")))
 		return false;
 	if (slice_equal(type, SLICE("text_delta"))) {
 		delta->kind = CHAT_EVENT_TEXT;

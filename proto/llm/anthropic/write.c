@@ -131,13 +131,37 @@ static void write_choice(const struct chat *chat, struct text *t)
 	text_string(t, serial ? ",\"disable_parallel_tool_use\":true}" : "}");
 }
 
-static void write_tools(const struct chat *chat, struct text *t)
+/* Every Claude that searches has this version. A model that thinks cannot be forced to search. */
+static void write_search_tool(struct chat *chat, const struct chat_target *target, struct text *t)
 {
-	if (!chat->tools)
+	const struct chat_search_tool *search = chat->search;
+
+	text_literal(t, "{\"type\":\"web_search_20250305\",\"name\":\"web_search\"");
+	chat_write_json(t, SLICE("allowed_domains"), search->allowed_domains);
+	chat_write_json(t, SLICE("blocked_domains"), search->blocked_domains);
+	chat_write_json(t, SLICE("user_location"), search->user_location);
+	chat_write_json(t, SLICE("max_uses"), search->max_uses);
+	text_char(t, '}');
+	if (!search->forced)
+		return;
+	if (target->traits.refuses_forced_tools || target->traits.always_thinks ||
+		chat->thinking.mode > CHAT_THINKS_NOT) {
+		chat_drop(chat, SLICE("tool_choice"));
+		return;
+	}
+	chat->choice = CHAT_CHOICE_TOOL;
+	chat->choice_name = SLICE("web_search");
+}
+
+static void write_tools(struct chat *chat, const struct chat_target *target, struct text *t)
+{
+	if (!chat->tools && !chat->search)
 		return;
 	text_literal(t, ",\"tools\":[");
+	if (chat->search) /* first, so that a cache mark on the last function covers it */
+		write_search_tool(chat, target, t);
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
-		if (tool != chat->tools)
+		if (tool != chat->tools || chat->search)
 			text_char(t, ',');
 		text_append(t, "{\"name\":", QUOTED(tool->name));
 		chat_write_description(t, tool->description, tool->escaped);
@@ -209,7 +233,7 @@ int anthropic_write_request(
 	if (chat_write_turns(chat, is_told, body, write_part, body) == 0)
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("This model needs at least one user message that is not empty."), SLICE("messages"));
-	write_tools(chat, body);
+	write_tools(chat, target, body);
 	chat_drop_blank_stops(chat);
 	if (chat->stop_count)
 		chat_write_stops(chat, json_put(body, "stop_sequences"));

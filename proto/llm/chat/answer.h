@@ -17,6 +17,9 @@ struct slice chat_finish_name(enum chat_finish finish);
 enum chat_finish chat_finish_of(struct slice name); /* an unknown name is a stop */
 bool chat_finish_interrupts(struct slice name);     /* the name maps to a stop, but is no known natural end */
 
+/* How the client's API shows a web search: see search.h. */
+enum chat_search_form : uint8_t { CHAT_SEARCH_BY_CITATIONS, CHAT_SEARCH_BY_ITEMS, CHAT_SEARCH_BY_BLOCKS };
+
 /* A whole response. `next` is a further choice, in which only `choice`, `parts` and `finish` are valid. */
 struct chat_answer {
 	struct chat_answer *next;
@@ -147,6 +150,8 @@ struct chat_reader {
 	struct call_ids ids;
 	const char *provider; /* its name; NULL: its reasoning details are left out */
 	bool passing;         /* the client gets the provider's own events */
+	bool may_search;      /* a translated request has offered a web search */
+	enum chat_search_form search_form;
 
 	bool calls_repaired;                            /* tool calls now differ from the provider's pieces */
 	bool text_seen;                                 /* a chat completion chunk had a text, even an empty one */
@@ -156,6 +161,7 @@ struct chat_reader {
 	struct held_detail *first_detail, *last_detail; /* of proto/llm/openai/chat_details.c */
 	struct chat_others *others;                     /* of the passing call whose event is being told */
 	struct source_marks *marks;                     /* of proto/llm/openai/chat_citations.c */
+	struct chat_search_reading *search;             /* of search.h */
 	struct usage usage;                             /* present: as far as it is known */
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
 	enum provider_tools provider_tools;

@@ -213,7 +213,7 @@ static const struct {
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)
 {
-	uint32_t missing = chat->needs & ~has;
+	uint32_t missing = chat->needs & ~has & ~(uint32_t)CHAT_SPARE_SEARCH;
 
 	if (chat->prefix && (has & CHAT_PREFIX))
 		missing &= ~(uint32_t)CHAT_PREFILL;

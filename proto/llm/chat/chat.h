@@ -44,13 +44,14 @@ enum chat_need {
 	CHAT_OWN_TOOLS = 1 << 10, /* tools that the provider itself runs, custom tools, deprecated functions */
 	CHAT_OWN_PARTS = 1 << 11, /* parts of a message that the form does not know, files by id */
 	CHAT_AUDIO_OUTPUT = 1 << 12,
-	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
+	CHAT_OWN_OPTIONS = 1 << 13, /* moderation, containers ... */
 	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
 	CHAT_FILE_URLS = 1 << 15, /* a document or sound that the provider fetches */
 	CHAT_WEB_SEARCH = 1 << 16,
 	CHAT_SEARCH_OPTIONS = 1 << 17, /* a web search that is limited by domain, or offered beside functions */
 	CHAT_NEEDS = 18,
-	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
+	CHAT_PREFIX = 1 << CHAT_NEEDS, /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
+	CHAT_SPARE_SEARCH = 1 << (CHAT_NEEDS + 1) /* no need: a web search that is dropped where it cannot be served */
 };
 
 enum chat_role { CHAT_SYSTEM, CHAT_USER, CHAT_ASSISTANT };
@@ -109,6 +110,7 @@ struct chat_thinking {
 struct chat {
 	struct arena *arena;
 	const char *provider; /* of an answer's parts, as in struct chat_reader */
+	enum chat_search_form search_form; /* likewise */
 	int err;             /* -ENOMEM, -E2BIG: what was added since is missing */
 	unsigned part_count; /* of CHAT_PARTS_MAX */
 	struct chat_message *messages, *last_message;
@@ -198,6 +200,7 @@ struct chat_target {
 	bool old_version;           /* of the API: it knows no effort or cache fields */
 	bool without_stream_options; /* the provider refuses them */
 	bool streams_arguments;      /* Converse is asked for a tool's arguments as Claude writes them */
+	bool takes_spare_search;     /* see CHAT_SPARE_SEARCH */
 	bool without_call_ids; /* a result answers the call at its position */
 	bool needs_media_types; /* also of what a URL names */
 	struct slice body_version; /* Claude's anthropic_version, in place of the model; NULL data: a header has it */
@@ -310,6 +313,11 @@ uint64_t chat_hash(struct slice text);
 
 /* Takes "data:MEDIA;base64,DATA" apart; false when it is none. */
 bool chat_data_url(struct slice url, struct slice *media_type, struct slice *data);
+
+static inline bool chat_is_web_url(struct slice text)
+{
+	return slice_starts_with(text, SLICE("https://")) || slice_starts_with(text, SLICE("http://"));
+}
 
 /* `,"key":` and a value, when there is one. */
 void chat_write_json(struct text *t, struct slice key, struct slice json);

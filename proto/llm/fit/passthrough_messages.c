@@ -145,10 +145,11 @@ static struct slice map_compaction(struct passthrough *passthrough, json_ref ite
 		fit_quote(fit, fit_join(fit, RESPONSES_SUMMARY_LEAD, summary, SLICE_NONE)), SLICE("}"));
 }
 
-/* The provider would look in vain for an image with an id of the gateway's. */
-static bool is_bridged_image(const struct passthrough *passthrough, json_ref item)
+/* The provider would look in vain for an image or a search with an id of the gateway's. */
+static bool is_bridged_call(const struct passthrough *passthrough, json_ref item)
 {
-	return member_is(passthrough, item, "type", "image_generation_call") &&
+	return (member_is(passthrough, item, "type", "image_generation_call") ||
+		       member_is(passthrough, item, "type", "web_search_call")) &&
 	       responses_made_id(chat_member_text(passthrough->p, item, SLICE("id")));
 }
 
@@ -196,8 +197,10 @@ static struct slice map_item(struct passthrough *passthrough, json_ref item)
 	if (json_member(passthrough->p, item, SLICE("call_id")) != JSON_NONE ||
 		(passthrough->fit->without_signatures && member_is(passthrough, item, "role", "assistant")))
 		return fit_map(passthrough, item, map_item_member);
-	if (is_bridged_image(passthrough, item)) {
-		fit_note(passthrough->fit, SLICE("image_generation_call"));
+	if (is_bridged_call(passthrough, item)) {
+		fit_note(passthrough->fit, member_is(passthrough, item, "type", "web_search_call")
+						   ? SLICE("web_search_call")
+						   : SLICE("image_generation_call"));
 		return FIT_REMOVED;
 	}
 	type = chat_member_text(passthrough->p, item, SLICE("type"));

@@ -54,7 +54,7 @@ static bool needs_format_tool(struct fit *fit)
 static void add_format_tool(struct fit *fit)
 {
 	struct chat *chat = fit->chat;
-	bool alone = !chat->tools || chat->choice == CHAT_CHOICE_NONE;
+	bool alone = (!chat->tools && !chat->search) || chat->choice == CHAT_CHOICE_NONE;
 	struct chat_tool *tool = chat_add_tool(chat);
 
 	if (!tool || !fit_open_changes(fit)) {
@@ -127,6 +127,10 @@ int fit_tools(struct fit *fit, struct api_problem *problem)
 		chat->format == CHAT_FORMAT_JSON_SCHEMA && is_true(chat->schema_strict) ? chat->schema : SLICE_NONE;
 	bool all_strict = false;
 
+	if (chat->needs & CHAT_SPARE_SEARCH && !fit->target->takes_spare_search) {
+		chat->search = nullptr;
+		fit_note(fit, SLICE("web_search"));
+	}
 	if (chat->allowed_tools && fit_allowed_tools(fit, problem) < 0)
 		return -EINVAL;
 	if (!chat->tools && chat_forces_tool(chat)) {

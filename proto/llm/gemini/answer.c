@@ -2,6 +2,7 @@
 #include "proto/llm/gemini/gemini.h"
 
 #include "proto/llm/chat/search.h"
+#include "proto/llm/openai/chat.h"
 
 /*
  * Google does not say which query found which page, so all are one search. It lists only the pages that its answer
@@ -17,6 +18,62 @@ static bool find_search(const struct json_parser *p, json_ref candidate, struct 
 		.queries = json_member(p, grounding, SLICE("webSearchQueries")),
 		.sources = json_member(p, grounding, SLICE("groundingChunks"))};
 	return chat_first(p, report->queries) != JSON_NONE || chat_first(p, report->sources) != JSON_NONE;
+}
+
+/* Google counts bytes, and in a response of several parts from the beginning of each. So a segment's text goes first. */
+static void place_segment(const struct json_parser *p, json_ref segment, struct slice text, struct chat_citation *page)
+{
+	const struct slice quote = chat_member_text(p, segment, SLICE("text"));
+	const char *found = quote.size && text.size ? memmem(text.data, text.size, quote.data, quote.size) : nullptr;
+	uint64_t begin = 0, end = 0;
+
+	if (found) {
+		begin = (uint64_t)(found - text.data);
+		end = begin + quote.size;
+	} else if (!quote.size) {
+		(void)openai_read_figure(p, segment, SLICE("startIndex"), &begin);
+		(void)openai_read_figure(p, segment, SLICE("endIndex"), &end);
+	}
+	chat_cite_range(page, text, begin, end);
+}
+
+static json_ref source_at(const struct json_parser *p, json_ref sources, json_ref index)
+{
+	json_ref source = chat_first(p, sources);
+	int64_t number;
+
+	if (!json_integer(p, index, &number) || number < 0)
+		return JSON_NONE;
+	for (; number && source != JSON_NONE; number--)
+		source = json_next(p, source);
+	return source;
+}
+
+/* Cites a page for each range of the text that rests on it. Without a text, or without such ranges, it is cited once. */
+static int each_citation(
+	const struct json_parser *p, json_ref candidate, struct slice text, chat_openai_cite *cite, void *context)
+{
+	const json_ref grounding = json_member(p, candidate, SLICE("groundingMetadata"));
+	const json_ref sources = json_member(p, grounding, SLICE("groundingChunks"));
+	json_ref support = text.size ? chat_first(p, json_member(p, grounding, SLICE("groundingSupports"))) : JSON_NONE;
+	int err = 0;
+
+	for (json_ref v = support == JSON_NONE ? chat_first(p, sources) : JSON_NONE; v != JSON_NONE && !err;
+		v = json_next(p, v)) {
+		const struct chat_citation page = chat_search_source(p, v);
+
+		err = page.address.size ? cite(context, &page) : 0;
+	}
+	for (; support != JSON_NONE && !err; support = json_next(p, support)) {
+		for (json_ref v = chat_first(p, json_member(p, support, SLICE("groundingChunkIndices")));
+			v != JSON_NONE && !err; v = json_next(p, v)) {
+			struct chat_citation page = chat_search_source(p, source_at(p, sources, v));
+
+			place_segment(p, json_member(p, support, SLICE("segment")), text, &page);
+			err = page.address.size ? cite(context, &page) : 0;
+		}
+	}
+	return err;
 }
 
 /* ---- whole answers ------------------------------------------------------------------------------------------ */
@@ -61,13 +118,17 @@ static bool read_image(const struct json_parser *p, json_ref part, struct chat_p
 	       text_kind(p, part) != CHAT_THINKING;
 }
 
-static int add_part(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref value)
+/* `joined` is as for chat_join_text(). NULL: each text is a part of its own. */
+static int add_part(
+	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, struct text *joined, json_ref value)
 {
 	struct slice text = chat_member_text(p, value, SLICE("text"));
 	struct chat_part image;
 
 	if (!text.data && read_image(p, value, &image))
 		return chat_add_image(chat, answer, &image);
+	if (joined && text.size && text_kind(p, value) == CHAT_TEXT)
+		return chat_join_text(chat, answer, joined, text);
 	return chat_add_text(chat, answer, text_kind(p, value), text);
 }
 
@@ -75,21 +136,22 @@ static int add_part(const struct json_parser *p, struct chat *chat, struct chat_
 static int read_candidate(
 	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref candidate)
 {
-	struct chat_search_report search = {.sources = JSON_NONE};
+	struct chat_search_report search;
+	const bool searched = find_search(p, candidate, &search);
+	const bool has_ranges = searched && chat->search_form != CHAT_SEARCH_BY_BLOCKS;
+	struct text joined = {};
 	uint32_t call_count = 0;
-	int err = find_search(p, candidate, &search) ? chat_add_search(p, chat, answer, search) : 0;
+	int err = searched ? chat_add_search(p, chat, answer, search) : 0;
 
 	for (json_ref v = gemini_parts(p, candidate); v != JSON_NONE && !err; v = json_next(p, v)) {
 		if (chat_given(p, json_member(p, v, SLICE("functionCall"))))
 			err = add_call(p, chat, answer, v, call_count++);
 		else
-			err = add_part(p, chat, answer, v);
+			err = add_part(p, chat, answer, has_ranges ? &joined : nullptr, v);
 	}
-	for (json_ref v = chat_first(p, search.sources); v != JSON_NONE && !err; v = json_next(p, v)) {
-		const struct chat_citation page = chat_search_source(p, v);
-
-		err = page.address.size ? chat_add_citation(chat, answer, &page) : 0;
-	}
+	if (!err && searched && answer->parts.last)
+		err = each_citation(p, candidate, has_ranges ? answer->parts.last->text : SLICE_NONE,
+			chat_openai_add_citation, &(struct chat_adding){chat, answer});
 	if (!err && gemini_read_end(p, candidate, call_count > 0, &answer->finish) == GEMINI_FAILED)
 		return -EPROTO;
 	return err;
@@ -144,18 +206,22 @@ static int tell_part(const struct chat_telling *t, json_ref value)
 	else if (!text.data && t->reader->passing) /* sound or code, which the client gets though the form lacks it */
 		text = json_raw(t->p, value);
 	chat_tell_text(t, text_kind(t->p, value) == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
+	return t->reader->may_search && !t->choice && text_kind(t->p, value) == CHAT_TEXT ? chat_note_said(t->reader, text) : 0;
+}
+
+static int tell_citation(void *telling, const struct chat_citation *page)
+{
+	chat_tell(telling, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = page});
 	return 0;
 }
 
 /* A stream reports the search after the text that rests on it. */
-static int tell_search(const struct chat_telling *t, struct chat_search_report search)
+static int tell_search(const struct chat_telling *t, json_ref candidate, struct chat_search_report search)
 {
-	for (json_ref v = chat_first(t->p, search.sources); v != JSON_NONE; v = json_next(t->p, v)) {
-		const struct chat_citation page = chat_search_source(t->p, v);
+	struct chat_telling telling = *t;
+	const struct slice said = t->reader->search && !t->choice ? text_slice(&t->reader->search->said) : SLICE_NONE;
 
-		if (page.address.size)
-			chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &page});
-	}
+	(void)each_citation(t->p, candidate, said, tell_citation, &telling);
 	return chat_tell_search(t, search);
 }
 
@@ -170,7 +236,7 @@ static int tell_candidate(const struct chat_telling *t, json_ref candidate)
 	for (json_ref v = gemini_parts(t->p, candidate); v != JSON_NONE && !err; v = json_next(t->p, v))
 		err = tell_part(t, v);
 	if (!err && !t->reader->passing && find_search(t->p, candidate, &search))
-		err = tell_search(t, search);
+		err = tell_search(t, candidate, search);
 	if (err)
 		return err;
 	end = gemini_read_end(t->p, candidate, t->reader->choices[t->choice].tool_count > 0, &finish);

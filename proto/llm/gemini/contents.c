@@ -72,8 +72,10 @@ static struct slice type_of_link(const struct writing *w, const struct chat_part
 {
 	struct slice type = media_type_of_url(part->url);
 
-	if (type.data || !w->target->needs_media_types)
-		return type;
+	if (type.data || part->media_type.size)
+		return type.data ? type : part->media_type;
+	if (!w->target->needs_media_types)
+		return SLICE_NONE;
 	return part->kind == CHAT_IMAGE ? SLICE("image/jpeg") : SLICE("application/pdf");
 }
 

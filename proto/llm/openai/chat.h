@@ -6,6 +6,8 @@
 #include "proto/llm/openai/openai.h"
 
 int chat_openai_read_messages(struct chat_reading *r, json_ref value);
+/* Sets chat->search from `web_search_options`, or from the tool of the Responses API. */
+int chat_openai_read_search(struct chat_reading *r, json_ref options);
 int chat_openai_read_fields(struct chat_reading *r); /* all of the root's */
 
 /* Whether a chat with these tools has tools or results in another API's form, as Cursor sends them. */

@@ -129,15 +129,23 @@ void chat_openai_write_annotation(struct text *t, const struct chat_citation *ci
 
 void chat_openai_write_annotations(struct text *t, const struct chat_parts *parts)
 {
+	const struct chat_part *counted = parts->first;
+	uint64_t before = 0; /* the characters of earlier texts, which are joined with this one */
 	bool first = true;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		for (; part->citations && counted != part; counted = counted->next)
+			before += counted->kind == CHAT_TEXT ? chat_count_characters(counted->text) : 0;
 		for (const struct chat_citation *c = part->citations; c; c = c->next) {
+			struct chat_citation moved = *c;
+
 			if (c->source != CHAT_SOURCE_WEB)
 				continue;
 			text_string(t, first ? ",\"annotations\":[" : ",");
 			first = false;
-			chat_openai_write_annotation(t, c);
+			moved.start_index += c->end_index ? before : 0;
+			moved.end_index += c->end_index ? before : 0;
+			chat_openai_write_annotation(t, &moved);
 		}
 	}
 	text_string(t, first ? "" : "]");

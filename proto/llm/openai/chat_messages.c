@@ -40,6 +40,11 @@ int chat_openai_set_file(struct chat_reading *r, struct chat_part *part, struct 
 	chat_need(r->chat, CHAT_FILES, param);
 	if (chat_data_url(data, &part->media_type, &part->data))
 		return 0;
+	if (chat_is_web_url(data)) {
+		chat_need(r->chat, CHAT_FILE_URLS, param);
+		part->url = data;
+		return 0;
+	}
 	if (slice_starts_with(data, SLICE("data:")))
 		return chat_read_refuse(r, CHAT_INVALID,
 			SLICE("A file's data URL has to be base64: data:application/pdf;base64,..."), param);
@@ -84,6 +89,8 @@ static int read_file(struct chat_reading *r, struct chat_parts *parts, json_ref 
 	struct slice data = chat_member_text(r->p, file, SLICE("file_data"));
 	struct chat_part *part;
 
+	if (!data.size && chat_is_web_url(chat_member_text(r->p, file, SLICE("file_id")))) /* as LiteLLM takes one */
+		data = chat_member_text(r->p, file, SLICE("file_id"));
 	if (!data.size) {
 		chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
 		return 0;

@@ -1,5 +1,6 @@
 /* Reads a request in OpenAI's dialect (chat completions) into the form of a chat. */
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/chat/search.h"
 #include "proto/llm/openai/custom.h"
 
 #include "core/arena_text.h"
@@ -314,6 +315,44 @@ static int read_modalities(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
+/* Chat completions nest the place in `approximate`. Claude refuses a place without a member. */
+static struct slice read_location(struct chat_reading *r, json_ref location)
+{
+	static const char *const names[] = {"city", "region", "country", "timezone"};
+	const json_ref place = nested_or_flat(r->p, location, SLICE("approximate"));
+	const struct slice type = SLICE("{\"type\":\"approximate\"");
+	struct text t = arena_text(r->chat->arena, 2 * type.size + json_raw(r->p, location).size);
+
+	text_add(&t, type);
+	for (size_t i = 0; i < countof(names); i++)
+		chat_write_json(&t, slice_of_string(names[i]), chat_member_json(r->p, place, slice_of_string(names[i])));
+	text_char(&t, '}');
+	if (t.full)
+		r->chat->err = -ENOMEM;
+	return t.size > type.size + 1 ? text_slice(&t) : SLICE_NONE;
+}
+
+int chat_openai_read_search(struct chat_reading *r, json_ref options)
+{
+	const json_ref filters = json_member(r->p, options, SLICE("filters"));
+	const json_ref location = json_member(r->p, options, SLICE("user_location"));
+	const struct slice size = chat_member_text(r->p, options, SLICE("search_context_size"));
+	struct chat *chat = r->chat;
+
+	if (!json_is(r->p, options, JSON_OBJECT))
+		return chat_read_refuse(r, CHAT_MISTYPED, SLICE("'web_search_options' has to be an object."), r->field);
+	chat->search = arena_alloc(chat->arena, sizeof(*chat->search));
+	if (!chat->search)
+		return -ENOMEM;
+	*chat->search = (struct chat_search_tool){
+		.allowed_domains = chat_search_domains(r->p, filters, SLICE("allowed_domains")),
+		.blocked_domains = chat_search_domains(r->p, filters, SLICE("blocked_domains")),
+		.user_location = json_is(r->p, location, JSON_OBJECT) ? read_location(r, location) : SLICE_NONE};
+	if (size.data && !slice_equal(size, SLICE("medium")))
+		chat_drop(chat, SLICE("search_context_size"));
+	return chat->err;
+}
+
 /* Those of both APIs. What is in no table is a knob: its name is dropped, and said. */
 static const struct chat_field options[] = {
 	{.name = "model"},
@@ -353,7 +392,7 @@ static const struct chat_field fields[] = {
 	{.name = "audio"}, /* nothing without the modality */
 	{"functions", NULL, CHAT_OWN_TOOLS},
 	{"function_call", NULL, CHAT_OWN_TOOLS},
-	{"web_search_options", NULL, CHAT_OWN_OPTIONS},
+	{"web_search_options", chat_openai_read_search, 0},
 };
 
 int chat_openai_read_option(struct chat_reading *r, json_ref value)
@@ -371,7 +410,11 @@ int chat_openai_read_option(struct chat_reading *r, json_ref value)
 
 int chat_openai_read_fields(struct chat_reading *r)
 {
-	return chat_read_fields(r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
+	int err = chat_read_fields(r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
+
+	if (!err && r->chat->search)
+		chat_need_search(r->chat, SLICE("web_search_options"));
+	return err;
 }
 
 int chat_openai_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)

@@ -477,7 +477,7 @@ void chat_openai_write_event(
 	case CHAT_EVENT_END:
 		write_end(w, frame, out);
 		break;
-	case CHAT_EVENT_SEARCH: /* only clients of Messages can ask for one */
+	case CHAT_EVENT_SEARCH: /* this dialect has only its citations */
 	case CHAT_EVENT_ERROR:
 		break; /* the caller's to tell */
 	}

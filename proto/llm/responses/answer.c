@@ -232,6 +232,13 @@ void responses_open_reasoning(struct text *t, const struct chat_frame *frame, ui
 	text_literal(t, ",\"summary\":[");
 }
 
+void responses_open_web_search(struct text *t, const struct chat_frame *frame, uint32_t place)
+{
+	text_literal(t, "{\"type\":\"web_search_call\",\"id\":");
+	responses_write_item_id(t, "ws_", frame, place);
+	text_char(t, ',');
+}
+
 void responses_open_compaction(struct text *t, const struct chat_frame *frame)
 {
 	text_literal(t, "{\"type\":\"compaction\",\"id\":");
@@ -362,7 +369,7 @@ static const struct chat_part *write_message(struct text *t, const struct chat_f
 		write_said(t, part);
 	}
 	text_char(t, ']');
-	if (part && part->kind == CHAT_TOOL_CALL)
+	if (part && (part->kind == CHAT_TOOL_CALL || part->kind == CHAT_TOOL_RESULT))
 		text_add(t, RESPONSES_COMMENTARY);
 	else if (!part && finish == CHAT_FINISH_STOP)
 		text_add(t, RESPONSES_FINAL_ANSWER);
@@ -389,6 +396,9 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 		seal_written = signature_is_carried_by(part);
 		if (part->kind == CHAT_IMAGE) {
 			write_image(t, frame, place, part);
+		} else if (part->kind == CHAT_TOOL_RESULT) {
+			responses_open_web_search(t, frame, place);
+			text_append(t, part->text, "}");
 		} else if (part->kind == CHAT_TOOL_CALL) {
 			responses_open_call(t, frame, place, part);
 			call_forms[form_of(part)].write(t, part->arguments);

@@ -259,7 +259,7 @@ void responses_continue(const struct json_parser *p, const struct responses_conv
 /* What responses_write_item_id() writes, "fc_ULID_PLACE": its middle; NULL data: an id of somebody else's making. */
 static struct slice response_of(struct slice id)
 {
-	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}, {"ig_", 3}, {"tsc_", 4}, {"cmp_", 4}};
+	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}, {"ig_", 3}, {"tsc_", 4}, {"cmp_", 4}, {"ws_", 3}};
 	const size_t size = 26; /* a ULID's */
 
 	for (unsigned i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {

@@ -55,6 +55,8 @@ static int read_file(struct chat_reading *r, struct chat_parts *parts, json_ref 
 	struct slice data = chat_member_text(r->p, value, SLICE("file_data"));
 	struct chat_part *part;
 
+	if (!data.size && chat_is_web_url(chat_member_text(r->p, value, SLICE("file_url"))))
+		data = chat_member_text(r->p, value, SLICE("file_url"));
 	if (!data.size)
 		return need_own_part(r);
 	part = chat_add_part(r->chat, parts, CHAT_FILE);

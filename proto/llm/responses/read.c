@@ -42,10 +42,27 @@ static int read_truncation(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
+/* The tools are read before these two. */
+static int read_choice(struct chat_reading *r, json_ref value)
+{
+	if (!r->chat->search || !responses_names_web_search(r->p, value))
+		return chat_openai_read_choice(r, value);
+	r->chat->search->forced = true;
+	return 0;
+}
+
+static int read_max_tool_calls(struct chat_reading *r, json_ref value)
+{
+	if (r->chat->search)
+		return chat_read_number(r, value, &r->chat->search->max_uses);
+	chat_drop(r->chat, r->field);
+	return 0;
+}
+
 /* What is not in this table is chat_openai_read_option()'s. */
 static const struct chat_field fields[] = {
 	{.name = "instructions"}, {.name = "tools"}, /* read first */
-	{"input", responses_read_input, 0}, {"tool_choice", chat_openai_read_choice, 0},
+	{"input", responses_read_input, 0}, {"tool_choice", read_choice, 0}, {"max_tool_calls", read_max_tool_calls, 0},
 	{"text", read_text, 0}, {"reasoning", read_reasoning, 0}, {"max_output_tokens", chat_read_limit, 0},
 	{"include", read_include, 0}, {"truncation", read_truncation, 0}, {"conversation", NULL, CHAT_OWN_OPTIONS},
 	{"prompt", NULL, CHAT_OWN_OPTIONS}, {.name = "store"},  /* the gateway keeps conversations itself */
@@ -117,6 +134,9 @@ static void ask_for_plain_text(struct chat *chat)
 	chat->choice = chat->tools ? CHAT_CHOICE_NONE : CHAT_CHOICE_UNSAID;
 	chat->format = CHAT_FORMAT_TEXT;
 	chat->needs &= ~(uint32_t)(CHAT_FORCED_TOOLS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA);
+	chat->needs &= ~(uint32_t)(CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS);
+	if (!(chat->needs & CHAT_SPARE_SEARCH))
+		chat->search = nullptr;
 	if (chat->only_dropped_tools)
 		chat->needs &= ~(uint32_t)CHAT_OWN_TOOLS;
 	chat->only_dropped_tools = false;
@@ -142,7 +162,7 @@ int responses_read_request(const struct json_parser *p, struct chat *chat, struc
 	if (!err)
 		err = chat_read_fields(&r, 0, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
 	if (!err)
-		err = responses_settle_tools(chat);
+		err = responses_settle_tools(&r);
 	if (!err && chat->compacts)
 		ask_for_plain_text(chat);
 	if (!err)

@@ -287,7 +287,7 @@ static bool find_delta(struct chat_reader *reader, const struct json_parser *p, 
 const struct chat_dialect chat_responses = {
 	.name = "responses",
 	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA |
-	       CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS,
+	       CHAT_FILE_URLS | CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS,
 	.read_request = responses_read_request,
 	.write_request = responses_write_request,
 	.read_answer = responses_read_answer,

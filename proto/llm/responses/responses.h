@@ -113,7 +113,12 @@ bool responses_may_change_effort(const struct json_parser *p);
 
 /* A list of tools, wherever it stands; and what is due when all lists are read. */
 int responses_read_tools(struct chat_reading *r, json_ref value);
-int responses_settle_tools(struct chat *chat);
+int responses_settle_tools(const struct chat_reading *r);
+/* Of a tool or a choice: web_search, web_search_preview, or one of these with a date. */
+static inline bool responses_names_web_search(const struct json_parser *p, json_ref object)
+{
+	return slice_starts_with(chat_member_text(p, object, SLICE("type")), SLICE("web_search"));
+}
 /* As chat_read_origin(), of a tool or a call in that namespace. */
 int responses_read_origin(
 	struct chat_reading *r, enum chat_tool_form form, struct slice group, const struct chat_tool_origin **origin);
@@ -168,6 +173,8 @@ void responses_open_message(struct text *t, const struct chat_frame *frame, uint
 void responses_open_reasoning(struct text *t, const struct chat_frame *frame, uint32_t place);
 void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *call);
 void responses_open_compaction(struct text *t, const struct chat_frame *frame); /* into its encrypted_content */
+
+void responses_open_web_search(struct text *t, const struct chat_frame *frame, uint32_t place); /* up to its status */
 
 /* "fc_" and the like, for the ids of calls. */
 const char *responses_call_prefix(enum chat_tool_form form);

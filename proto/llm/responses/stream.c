@@ -76,6 +76,8 @@ static const char *item_prefix(const struct chat_writer *w)
 		return responses_call_prefix(w->kept.form);
 	if (w->open == CHAT_IMAGE)
 		return "ig_";
+	if (w->open == CHAT_TOOL_RESULT)
+		return "ws_";
 	return w->open == CHAT_THINKING ? "rs_" : "msg_";
 }
 
@@ -387,6 +389,31 @@ static void write_image(
 	w->open = -1;
 }
 
+/* ---- web searches ------------------------------------------------------------------------------------------- */
+
+/* The search is over when it is told. Google tells it after the text, which may thus be the answer or lead to one. */
+static void write_web_search(struct chat_writer *w, struct slice members, const struct chat_frame *frame, struct text *out)
+{
+	static const char *const steps[] = {"response.web_search_call.in_progress", "response.web_search_call.searching",
+		"response.web_search_call.completed"};
+	LOCAL_TEXT(item, EVENT_BYTES);
+
+	close_item(w, "completed", SLICE_NONE, frame, out);
+	responses_open_web_search(&item, frame, w->block_count);
+	keep_item(w, text_slice(&item), out);
+	write_item_event(w, "response.output_item.added", text_slice(&item),
+		"\"status\":\"in_progress\",\"action\":{\"type\":\"search\",\"query\":\"\"}}", out);
+	keep(w, members, out);
+	keep(w, SLICE("}"), out);
+	w->open = CHAT_TOOL_RESULT;
+	for (size_t i = 0; i < countof(steps); i++) {
+		open_item_event(w, steps[i], frame, out);
+		chat_close_event(out);
+	}
+	write_item_event(w, "response.output_item.done", kept_from(w, w->kept.item_at), "", out);
+	w->open = -1;
+}
+
 /* ---- calls -------------------------------------------------------------------------------------------------- */
 
 static void write_tool(
@@ -578,7 +605,6 @@ void responses_write_event(
 	}
 	switch (event->kind) {
 	case CHAT_EVENT_START:
-	case CHAT_EVENT_SEARCH: /* only clients of Messages can ask for one */
 	case CHAT_EVENT_ERROR: /* the caller's to tell */
 		break;
 	case CHAT_EVENT_TEXT:
@@ -604,6 +630,9 @@ void responses_write_event(
 	case CHAT_EVENT_CITATION:
 		if (responses_can_cite(event->citation))
 			write_citation(w, event->citation, frame, out);
+		break;
+	case CHAT_EVENT_SEARCH:
+		write_web_search(w, event->text, frame, out);
 		break;
 	case CHAT_EVENT_IMAGE:
 		write_image(w, event, frame, out);

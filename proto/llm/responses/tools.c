@@ -32,6 +32,13 @@ static int read_search(struct chat_reading *r, json_ref value)
 	return err ? err : chat_read_origin(r, CHAT_FORM_SEARCH, SLICE_NONE, &r->chat->last_tool->origin);
 }
 
+/* Only OpenAI has a search that keeps to its own cache of the web, which Codex offers by default. */
+static bool is_live_search(const struct json_parser *p, json_ref tool)
+{
+	return responses_names_web_search(p, tool) &&
+	       !json_is(p, json_member(p, tool, SLICE("external_web_access")), JSON_FALSE);
+}
+
 /* Codex always offers tools that OpenAI runs itself, so these are dropped. See responses_settle_tools(). */
 static int read_member_tool(struct chat_reading *r, json_ref value, struct slice group)
 {
@@ -43,6 +50,8 @@ static int read_member_tool(struct chat_reading *r, json_ref value, struct slice
 		return chat_read_refuse(r, CHAT_INVALID, SLICE("Each of 'tools' needs a type."), SLICE("tools"));
 	if (slice_equal(type, SLICE("tool_search")) && responses_runs_at_client(r->p, value))
 		return read_search(r, value);
+	if (is_live_search(r->p, value))
+		return chat_openai_read_search(r, value);
 	if (form != CHAT_FORM_CUSTOM && !slice_equal(type, SLICE("function"))) {
 		chat_drop(r->chat, type);
 		r->chat->only_dropped_tools = true; /* until the tools are settled */
@@ -96,8 +105,40 @@ static bool has_search(const struct chat *chat)
 	return false;
 }
 
-int responses_settle_tools(struct chat *chat)
+/* Claude takes no function with the name of its search. */
+static bool may_search(const struct chat_reading *r)
 {
+	const struct chat *chat = r->chat;
+
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+		if (slice_equal(tool->name, SLICE("web_search")) && !tool->origin)
+			return false;
+	if (!chat->allowed_tools)
+		return chat->tools || (chat->choice != CHAT_CHOICE_NONE && !chat->compacts);
+	for (json_ref v = json_first(r->p, chat->allowed_tools); v != JSON_NONE; v = json_next(r->p, v))
+		if (responses_names_web_search(r->p, v))
+			return true;
+	return false;
+}
+
+/* An agent offers the search beside its functions in every turn, and must work with a model that has none. */
+static void settle_web_search(const struct chat_reading *r)
+{
+	struct chat *chat = r->chat;
+
+	if (!chat->search->forced && !may_search(r)) {
+		chat->search = nullptr;
+		chat_drop(chat, SLICE("web_search"));
+	} else if (chat->tools && !chat->search->forced) {
+		chat->needs |= CHAT_SPARE_SEARCH;
+	} else {
+		chat_need_search(chat, SLICE("tools"));
+	}
+}
+
+int responses_settle_tools(const struct chat_reading *r)
+{
+	struct chat *chat = r->chat;
 	int err;
 
 	/* OpenAI's own search is dropped, and without the client's nothing would find a deferred tool. */
@@ -107,8 +148,10 @@ int responses_settle_tools(struct chat *chat)
 	err = chat_settle_tools(chat);
 	if (!chat->tools)
 		chat->needs &= ~(uint32_t)CHAT_TOOLS;
-	chat->only_dropped_tools &= !chat->tools;
-	if (chat->only_dropped_tools && chat_forces_tool(chat)) /* the model would answer from memory */
+	if (chat->search)
+		settle_web_search(r);
+	chat->only_dropped_tools &= !chat->tools && !chat->search;
+	if (chat->only_dropped_tools && chat->choice != CHAT_CHOICE_NONE) /* the model would answer from memory */
 		chat_need(chat, CHAT_OWN_TOOLS, SLICE("tools"));
 	return err;
 }

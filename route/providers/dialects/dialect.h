@@ -56,6 +56,7 @@ struct dialect {
 	const char *paths[API_COUNT]; /* behind base_url; NULL: the provider lacks this API */
 	void (*write_path)(const struct upstream_request *request, struct text *head); /* NULL: just that */
 	uint32_t lacks; /* enum chat_need: what these providers refuse, though their dialect can say it */
+	bool always_searches; /* every model searches the web, without a tool for it */
 	/* Tables that end with a row of zeros; NULL: none. */
 	const struct dialect_field *fields;
 	const struct dialect_error *errors;

@@ -74,6 +74,7 @@ static const struct dialect perplexity = {
 	DIALECT_SPEAKS_OPENAI,
 	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations"},
 	.write_path = write_perplexity_path,
+	.always_searches = true,
 	.authorize = dialect_authorize_bearer,
 	.errors = dialect_errors_openai,
 };

@@ -216,7 +216,7 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 		return -ENOMEM;
 	chat_init(parts, &attempt->request->arena);
 	parts->provider = attempt->candidate->provider->name;
-	parts->from_messages = attempt->payload->api == API_MESSAGES;
+	parts->search_form = payload_search_form(attempt->payload);
 	reading->chat.usage = (struct usage){0};
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
 	reading->figures.usage = reading->chat.usage;

@@ -50,6 +50,8 @@ void events_begin(struct attempt *attempt)
 		.tool_names = attempt->payload->tool_names,
 		.provider = attempt->candidate->provider->name,
 		.passing = !attempt->translates,
+		.may_search = attempt->notes.may_search,
+		.search_form = payload_search_form(attempt->payload),
 		.asked = choices_asked(attempt)};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
 	stream->writer.kept.bytes_max = stream->sse.event_max;

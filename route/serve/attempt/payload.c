@@ -279,7 +279,6 @@ static int read_chat(struct payload *payload)
 	err = payload_read_chat(payload, payload->chat, &payload->problem);
 	if (!err && payload->conversation)
 		err = complete_response_chat(payload);
-	payload->only_dropped_tools = !err && payload->chat->only_dropped_tools;
 	return err;
 }
 

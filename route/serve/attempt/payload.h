@@ -58,7 +58,7 @@ struct payload {
 	bool is_mixed;           /* a chat completion with another API's tools, blocks or `system` */
 	bool names_thinking;     /* it has `thinking`, `reasoning` or `extra_body` */
 	struct refused_reasoning refused_reasoning;
-	bool only_dropped_tools; /* as in its chat, which a stream does not keep */
+	bool withholds_search; /* a budget has no room for the chat's spare search */
 	struct openai_media media;
 	struct rerank rerank;
 	const struct vectors_size *vectors_size; /* NULL: no large response of embeddings is expected */
@@ -95,6 +95,25 @@ static inline bool payload_must_translate(const struct payload *payload, const s
 	return payload->names_thinking && payload->api == API_CHAT_COMPLETIONS &&
 	       candidate->deployment->traits.vendor == VENDOR_OPENAI &&
 	       provider_kind_of(candidate->provider, candidate->deployment)->rules == &fit_openai;
+}
+
+/* Whether translation gives the candidate the chat's web search. Other servers of Messages have none of Claude's. */
+static inline bool payload_sends_search(const struct payload *payload, const struct candidate *candidate)
+{
+	const uint32_t needs = payload->chat ? payload->chat->needs : 0;
+	const struct dialect *dialect = candidate->dialect;
+
+	if (!(needs & CHAT_SPARE_SEARCH))
+		return needs & CHAT_WEB_SEARCH;
+	return !payload->withholds_search && dialect->chat == &chat_anthropic && !(dialect->lacks & CHAT_WEB_SEARCH) &&
+	       candidate->deployment->traits.vendor == VENDOR_ANTHROPIC;
+}
+
+static inline enum chat_search_form payload_search_form(const struct payload *payload)
+{
+	if (payload->api == API_MESSAGES)
+		return CHAT_SEARCH_BY_BLOCKS;
+	return payload->api == API_RESPONSES ? CHAT_SEARCH_BY_ITEMS : CHAT_SEARCH_BY_CITATIONS;
 }
 
 /* Whether a request is translated from one of OpenAI's two APIs to the other, which has the same service tiers. */

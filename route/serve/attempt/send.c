@@ -261,6 +261,8 @@ static int translate_chat(struct attempt *attempt)
 		return -ENOMEM;
 	if (attempt->options.continues && continuation_edit_chat(attempt, chat) < 0)
 		return -ENOMEM;
+	target.takes_spare_search = payload_sends_search(attempt->payload, attempt->candidate);
+	attempt->notes.may_search = target.takes_spare_search && !chat->from_messages;
 	if (!chat->max_tokens)
 		chat->max_tokens = (int64_t)output_cap_tokens(attempt);
 	fit.answers_anew = attempt->payload->ends_in_history && target.traits.vendor != VENDOR_OPENAI;

@@ -22,6 +22,7 @@ struct usage_notes {
 	bool reasoning_off;     /* the request that was sent forbids them */
 	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */
 	bool streams_arguments; /* Converse was asked to */
+	bool may_search;        /* a request of OpenAI's APIs was translated with its web search */
 	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
 	bool error_body;        /* its whole response has a 2xx status, and an error instead of a result */
 	bool with_error;        /* the event that ended its stream with an error had the usage */

@@ -145,8 +145,6 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 		(candidate->model->price.relative ||
 			(receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)))
 		unpriced_warn(call->request->worker, candidate->model);
-	if (call->payload.only_dropped_tools && payload_must_translate(&call->payload, candidate))
-		warn_of_dropped_tools(call->request->worker, candidate->model);
 	if (attempt->options.output_cap_tokens)
 		receipt->output_cap_tokens = (uint32_t)output_cap_told(attempt);
 	receipt->strategy = choice_strategy(call);

@@ -5,7 +5,7 @@
 
 enum { PROBES_MAX = 64 };
 
-enum lack { LACKS_PRICE, LACKS_PRICE_OF_WAY, LACKS_TOOLS, LACKS_OWN_PRICE };
+enum lack { LACKS_PRICE, LACKS_PRICE_OF_WAY, LACKS_OWN_PRICE };
 
 /* False also where the set is too full, so that no model is warned of at every call. */
 static bool add_new(struct services *services, const char *id, enum lack lack)
@@ -61,15 +61,4 @@ void unpriced_warn_of_way(const struct worker *worker, const struct model_settin
 			"a provider served a call in a way that has no price, so such calls are booked at the standard "
 			"rates: run `tollgate catalog update`, or give the model a `price` with this setting",
 			fields, countof(fields));
-}
-
-void warn_of_dropped_tools(const struct worker *worker, const struct model_settings *model)
-{
-	const struct log_field field = LOG_TEXT("model", slice_of_string(model->id));
-
-	if (worker->log && add_new(worker->services, model->id, LACKS_TOOLS))
-		log_say(worker->log, LOG_WARN,
-			"a request offered only tools that this model's provider does not run, such as web_search, "
-			"so the model answers without them: send such requests to a provider of the Responses API",
-			&field, 1);
 }

@@ -10,7 +10,4 @@ void unpriced_warn(const struct worker *worker, const struct model_settings *mod
 /* The same for a call that was served in a way without a price. `setting` would give it one. */
 void unpriced_warn_of_way(const struct worker *worker, const struct model_settings *model, const char *setting);
 
-/* The same for a call that lost all its tools in translation. */
-void warn_of_dropped_tools(const struct worker *worker, const struct model_settings *model);
-
 #endif

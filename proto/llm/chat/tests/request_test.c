@@ -355,7 +355,7 @@ static void refused(void **state)
 			"invalid_value", "response_format"},
 		{&chat_openai, &chat_anthropic, OPENAI "\"modalities\":[\"text\",\"audio\"]," USER "}",
 			"unsupported_feature", "modalities"},
-		{&chat_openai, &chat_anthropic, OPENAI "\"web_search_options\":{}," USER "}", "unsupported_feature",
+		{&chat_openai, &chat_cohere, OPENAI "\"web_search_options\":{}," USER "}", "unsupported_feature",
 			"web_search_options"},
 		{&chat_openai, &chat_anthropic, OPENAI "\"functions\":[]," USER "}", "unsupported_feature",
 			"functions"},

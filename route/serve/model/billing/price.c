@@ -195,11 +195,13 @@ static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct
 
 /*
  * Whether the candidate would get the field that has no bound or no price. Of all that a provider runs beside the
- * model, only a web search is translated.
+ * model, only a web search is translated. A spare one is left out where its reserve could be refused.
  */
 static bool refusal_reaches(const struct model_call *call, const struct candidate *candidate)
 {
-	return side_reaches(call, candidate) || (call->payload.chat && call->payload.chat->needs & CHAT_WEB_SEARCH);
+	return side_reaches(call, candidate) || (payload_sends_search(&call->payload, candidate) &&
+							(call->payload.chat->needs & CHAT_WEB_SEARCH ||
+								price_subject(call, candidate)->per_request_nusd < 0));
 }
 
 /*
@@ -283,10 +285,12 @@ static enum receipt_verdict price_candidate(
 		pricing->gap = gap;
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	if (call->body.side.refusal && refusal_reaches(call, candidate) &&
-		!(call->budget.unbounded && side_only_lacks_bound(call))) {
-		pricing->side = true;
-		return VERDICT_OVER_BUDGET;
+	if (call->body.side.refusal && !(call->budget.unbounded && side_only_lacks_bound(call))) {
+		call->payload.withholds_search = true;
+		if (refusal_reaches(call, candidate)) {
+			pricing->side = true;
+			return VERDICT_OVER_BUDGET;
+		}
 	}
 	has_bound = prompt_tokens_by_size(call, candidate, &uncounted_tokens);
 	prompt_tokens = uncounted_tokens;

@@ -12,7 +12,7 @@
 /* A replay has no body. So where Converse cannot serve the request either, it is told of that as of a skip. */
 static bool fits_invoke(struct model_call *call, const struct candidate *candidate)
 {
-	enum { BEYOND_CONVERSE = CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS };
+	enum { BEYOND_CONVERSE = CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS | CHAT_FILE_URLS };
 	const struct chat *chat = recall_chat(call);
 	struct input_skip skip = {plan_attempt_name(candidate), VERDICT_NO_CAPABILITY};
 
@@ -125,6 +125,11 @@ static bool takes_sources(struct model_call *call, const struct candidate *candi
 	return true;
 }
 
+static bool searches_unasked(const struct candidate *candidate)
+{
+	return candidate->deployment->traits.always_searches || candidate->dialect->always_searches;
+}
+
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
 static bool can_serve(struct model_call *call, const struct candidate *candidate)
@@ -149,6 +154,8 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	if (candidate->provider->drop_logprobs && payload->api == API_CHAT_COMPLETIONS &&
 		(translated || candidate->dialect->lacks & CHAT_LOGPROBS))
 		has |= CHAT_LOGPROBS;
+	if (!translated || searches_unasked(candidate))
+		has |= unasked;
 	if (payload->ends_in_history)
 		has |= CHAT_PREFILL;
 	return chat_check(payload->chat, has, &payload->problem) == 0;

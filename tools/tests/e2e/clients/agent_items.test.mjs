@@ -118,7 +118,10 @@ const tests = {
   "additional_tools are tools, and their calls come back in the client's form": (world) =>
     wholeAndStreamed(translatedFrom("openai/"), async (model, stream) => {
       const input = [
-        additional(namespace("functions", EXEC), namespace("clock", fn("sleep")), { type: "web_search" }),
+        additional(namespace("functions", EXEC), namespace("clock", fn("sleep")), {
+          type: "web_search",
+          external_web_access: false,
+        }),
         message("user", "Go. [mock-tool-parallel]"),
       ];
       const first = await respond(world, model, input, { stream }),

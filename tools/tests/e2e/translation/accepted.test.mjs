@@ -69,14 +69,14 @@ const tests = {
     );
   },
 
-  async "a document's address reaches Mistral, and is refused for a provider that cannot be told it"(world) {
+  async "a document's address reaches Mistral, and Claude in its own form"(world) {
     const messages = [user({ type: "document_url", document_url: "https://a.example/b.pdf" })];
     await succeeds(world, { model: "mistral/mistral-small-latest", messages });
     assert.deepEqual((await sentTo(world, MISTRAL)).messages, messages);
-    assert.match(
-      (await (await post(world, CHAT, { model: "claude/claude-sonnet-4-5", messages })).json()).error.message,
-      /cannot read a file by URL/,
-    );
+    await succeeds(world, { model: "claude/claude-sonnet-4-5", messages });
+    assert.deepEqual((await sentTo(world, "/v1/messages")).messages[0].content, [
+      { type: "document", source: { type: "url", url: "https://a.example/b.pdf" } },
+    ]);
   },
 
   async "a budget takes a document, which the context window bounds, and no recording by its address"(world) {

@@ -160,7 +160,7 @@ const tests = {
 
   async "what a bridge cannot do is refused by name before a provider is called"(world) {
     const before = (await world.mock.stats()).requests;
-    for (const [param, more, words] of [["tool_choice", { tools: [{ type: "web_search" }], tool_choice: { type: "web_search" } }, /kind of tool/],
+    for (const [param, more, words] of [["tool_choice", { tools: [{ type: "file_search" }], tool_choice: { type: "file_search" } }, /kind of tool/],
       ["background", { background: true, store: false }, /background/],
       ["conversation", { conversation: "conv_1" }, /option/], ["input", { input: [{ type: "item_reference", id: "msg_1" }] }, /part/],
       ["include", { include: ["message.output_text.logprobs"] }, /probabilities/]]) {

@@ -1,6 +1,6 @@
 // What a request leaves unsaid, or says in its own API's words, means the same at the provider that gets it.
 import assert from "node:assert/strict";
-import { KEY, OTHER_KEY, until } from "../support/harness.mjs";
+import { KEY, OTHER_KEY } from "../support/harness.mjs";
 import { converse, gemini } from "../support/scripted.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
@@ -317,9 +317,19 @@ const tests = {
     assert.equal(effortOf(await sent(world, "chat", "openai/gpt-5.5", { max_tokens: 64 })), undefined);
   },
 
-  async "a demand for a tool that only OpenAI runs skips the providers that would drop it"(world) {
-    for (const tool of [{ type: "web_search" }, { type: "file_search" }, { type: "code_interpreter" }])
-      for (const tool_choice of ["required", tool, { type: "allowed_tools", mode: "required", tools: [tool] }]) {
+  async "a request with only tools that OpenAI runs skips the providers that would drop them"(world) {
+    for (const tool of [
+      { type: "web_search", external_web_access: false },
+      { type: "file_search" },
+      { type: "code_interpreter" },
+    ])
+      for (const tool_choice of [
+        undefined,
+        "auto",
+        "required",
+        tool,
+        { type: "allowed_tools", mode: "required", tools: [tool] },
+      ]) {
         const more = { tools: [tool], tool_choice };
         for (const model of [
           "anthropic/claude-sonnet-4-6",
@@ -333,24 +343,6 @@ const tests = {
         assert.deepEqual((await sent(world, "responses", "with-fallback", more)).tools, [tool]);
         assert.equal(world.calls.length, 1);
       }
-  },
-
-  async "without that demand the call is served, and the log warns once for each model"(world) {
-    const search = { type: "web_search" };
-    const warned = () =>
-      [...world.gateway.child.output().matchAll(/offered only tools.*model\W+([\w/.-]+)/g)].map((found) => found[1]);
-    await sent(world, "responses", "opus", { tools: [search, OWN_TOOL] });
-    await sent(world, "responses", "anthropic/claude-sonnet-4-6", {
-      tools: [search, OWN_TOOL],
-      tool_choice: "required",
-    });
-    await sent(world, "responses", "openai/gpt-5.5", { tools: [search] });
-    for (const model of ["anthropic/claude-haiku-4-5", "anthropic/claude-haiku-4-5", "gemini/gemini-2.5-flash"]) {
-      const { status, dropped } = await ask(world, "responses", model, { tools: [search] });
-      assert.deepEqual([status, dropped], [200, "web_search"]);
-    }
-    await until(() => warned().includes("gemini/gemini-2.5-flash"), "the last warning");
-    assert.deepEqual(warned(), ["anthropic/claude-haiku-4-5", "gemini/gemini-2.5-flash"]);
   },
 };
 

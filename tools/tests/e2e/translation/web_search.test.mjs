@@ -1,4 +1,4 @@
-// Anthropic's web search with the models of OpenAI and Google, through the official SDK. The simulator prints its bill.
+// Each API's web search with the other makers' models, through the official SDKs. The simulator prints its bill.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
@@ -269,6 +269,196 @@ const tests = {
   },
 };
 
+const WEB = { type: "web_search" },
+  OWN_FUNCTION = { type: "function", name: "f", parameters: { type: "object" } };
+const PDF = "https://a.example/paper.pdf";
+const openai = (world, key = KEY) => new OpenAI({ apiKey: key, baseURL: `${world.base}/v1`, maxRetries: 0 });
+
+async function respond(world, body, { stream = true, key } = {}) {
+  const { responses } = openai(world, key),
+    request = { input: [QUESTION], tools: [WEB], ...body };
+  return stream ? responses.stream(request).finalResponse() : responses.create(request);
+}
+
+// The SDK's helper for streams keeps only the last chunk's annotations.
+async function complete(world, body, stream) {
+  const { data, response } = await openai(world)
+    .chat.completions.create({ messages: [QUESTION], web_search_options: {}, stream, ...body })
+    .withResponse();
+  const pieces = stream
+    ? (await Array.fromAsync(data)).map(({ choices }) => choices[0].delta)
+    : [data.choices[0].message];
+  return {
+    text: pieces.map(({ content }) => content ?? "").join(""),
+    citations: pieces.flatMap(({ annotations }) => annotations ?? []).map(({ url_citation }) => url_citation),
+    id: response.headers.get("x-request-id"),
+  };
+}
+
+const cited = (text, citations) =>
+  citations.map(({ url, start_index, end_index }) => [url, [...text].slice(start_index, end_index).join("")]);
+const citationsOf = (model) =>
+  model === CLAUDE
+    ? [["https://a.example/", "It is Bern."]]
+    : [
+        ["https://a.example/", "I"],
+        ["https://b.example/", "I"],
+      ];
+
+const openaiTests = {
+  "Responses has each search with its sources, and one text with its citations": everyWay(
+    [CLAUDE, GEMINI, OLD_GEMINI],
+    async (world, model, stream) => {
+      const { output, status } = await respond(world, { model }, { stream });
+      const { content } = output.findLast(({ type }) => type === "message"),
+        sources = ["https://a.example/", "https://b.example/"];
+      assert.deepEqual(
+        output
+          .filter(({ type }) => type === "web_search_call")
+          .map(({ status, action }) => [status, action.type, action.query, action.sources.map(({ url }) => url)]),
+        model === CLAUDE
+          ? [
+              ["completed", "search", "lanes", sources],
+              ["failed", "search", "tolls", []],
+            ]
+          : [["completed", "search", "lanes; tolls; lanes", sources]],
+      );
+      assert.deepEqual(
+        [status, content.map(({ text }) => text), cited(content[0].text, content[0].annotations)],
+        ["completed", [model === CLAUDE ? "Voilà: It is Bern. Adieu." : "It is Bern."], citationsOf(model)],
+      );
+    },
+  ),
+
+  "a chat completion has the citations, and its receipt the fee": everyWay(
+    [CLAUDE, GEMINI, OLD_GEMINI],
+    async (world, model, stream) => {
+      const before = bill(world).length,
+        { text, citations, id } = await complete(world, { model }, stream);
+      const line = await eventually(() => bill(world)[before], "the provider's bill"),
+        { cost } = await receiptOf(world, id);
+      assert.equal(text, model === CLAUDE ? "Grüezi. Voilà: It is Bern. Adieu." : "It is Bern.");
+      assert.deepEqual(cited(text, citations), citationsOf(model));
+      assert.deepEqual(
+        [line.searches > 0, Math.round(cost.total_usd * 1e9), cost.incomplete],
+        [true, 1000 * line.input + 2000 * line.output + SEARCH_NUSD * line.searches, false],
+      );
+    },
+  ),
+
+  async "Claude gets every restriction"(world) {
+    const place = { city: "Bern", country: "CH" },
+      user_location = { type: "approximate", ...place };
+    const tools = [{ ...WEB, filters: { allowed_domains: ["a.example"] }, user_location }];
+    await respond(world, { model: CLAUDE, tools, max_tool_calls: 3, tool_choice: WEB });
+    const sent = await lastSent(world);
+    assert.deepEqual(
+      [sent.tools, sent.tool_choice],
+      [[{ ...TOOL, allowed_domains: ["a.example"], user_location, max_uses: 3 }], { type: "tool", name: "web_search" }],
+    );
+    for (const [approximate, expected] of [
+      [place, { ...TOOL, user_location }],
+      [{}, TOOL],
+    ]) {
+      await complete(world, {
+        model: CLAUDE,
+        web_search_options: { user_location: { type: "approximate", approximate } },
+      });
+      assert.deepEqual((await lastSent(world)).tools, [expected]);
+    }
+  },
+
+  "a request that has no other tool goes to a fallback that searches, or is refused": (world) =>
+    checkEach(
+      WITHOUT_SEARCH.filter((model) => !model.includes("openai.gpt")),
+      async (model) => {
+        const refusal = { status: 400, message: /has no web search/ };
+        await assert.rejects(respond(world, { model }), refusal);
+        if (!model.startsWith("openai_compatible")) await assert.rejects(complete(world, { model }), refusal);
+        assert.match((await respond(world, { model, "x-fallback-chain": [CLAUDE] })).output_text, /It is Bern/);
+        if (!model.startsWith("mantle")) await respond(world, { model, input: [FOLLOW_UP], tool_choice: "none" });
+      },
+    ),
+
+  async "an agent's search beside its functions reaches Claude, and is never the cause of a refusal"(world) {
+    const offered = async (model, tools, key) => {
+      await respond(world, { model, input: [FOLLOW_UP], tools }, { key });
+      return /web_search_2|googleSearch/.test(JSON.stringify(await lastSent(world)));
+    };
+    assert.equal(await offered(CLAUDE, [OWN_FUNCTION, WEB]), true);
+    assert.equal(await offered(CLAUDE, [OWN_FUNCTION, WEB], RESERVED_KEY), true);
+    assert.equal(await offered(CLAUDE, [OWN_FUNCTION, WEB], STRICT_KEY), false);
+    assert.equal(await offered(CLAUDE, [OWN_FUNCTION, { ...WEB, external_web_access: false }]), false);
+    assert.equal(await offered(CLAUDE, [{ ...OWN_FUNCTION, name: "web_search" }, WEB]), false);
+    for (const model of [GEMINI, WITHOUT_SEARCH[0], WITHOUT_SEARCH[3]])
+      assert.equal(await offered(model, [OWN_FUNCTION, WEB]), false, model);
+  },
+
+  "a budget reserves for a search that is asked for": (world) =>
+    checkEach([CLAUDE, GEMINI], async (model) => {
+      await assert.rejects(respond(world, { model }, { key: STRICT_KEY }), /unbounded_reserve_usd/);
+      await assert.rejects(respond(world, { model }, { key: SMALL_KEY }), { status: 402 });
+      await respond(world, { model }, { key: RESERVED_KEY });
+    }),
+
+  "the conversation goes on with any model": everyWay([CLAUDE, GEMINI], async (world, first, stream) => {
+    const { output, id } = await respond(world, { model: first }, { stream });
+    await checkEach([GPT, GEMINI, CLAUDE], async (model) => {
+      for (const body of [
+        { input: [QUESTION, ...output, FOLLOW_UP] },
+        { input: [FOLLOW_UP], previous_response_id: id },
+      ]) {
+        assert.equal((await respond(world, { model, ...body })).output_text, "That is all.");
+        const sent = JSON.stringify(await lastSent(world));
+        assert.match(sent, /It is Bern/);
+        assert.doesNotMatch(sent, /ws_/);
+      }
+    });
+  }),
+
+  async "a document's URL reaches each provider that fetches it"(world) {
+    const user = (...content) => [{ role: "user", content }];
+    const asks = [
+      (model) =>
+        respond(world, {
+          model,
+          tools: [],
+          input: user({ type: "input_text", text: "Go on." }, { type: "input_file", file_url: PDF }),
+        }),
+      ...["file_id", "file_data"].map(
+        (name) => (model) =>
+          complete(
+            world,
+            {
+              model,
+              web_search_options: undefined,
+              messages: user({ type: "text", text: "Go on." }, { type: "file", file: { [name]: PDF } }),
+            },
+            true,
+          ),
+      ),
+      (model) =>
+        ask(world, {
+          model,
+          max_tokens: 2000,
+          messages: user({ type: "text", text: "Go on." }, { type: "document", source: { type: "url", url: PDF } }),
+        }),
+    ];
+    for (const send of asks) {
+      await send(CLAUDE);
+      assert.deepEqual((await lastSent(world)).messages[0].content[1], {
+        type: "document",
+        source: { type: "url", url: PDF },
+      });
+      await send(GEMINI);
+      assert.deepEqual((await lastSent(world)).contents[0].parts[1], {
+        fileData: { fileUri: PDF, mimeType: "application/pdf" },
+      });
+      await assert.rejects(send(WITHOUT_SEARCH[0]), { status: 400, message: /by URL/ });
+    }
+  },
+};
+
 const BEDROCK_KEYS = "access_key_id: AKIDEXAMPLE, secret_access_key: mock-secret, region: eu-west-1";
 const modelRow = (id) =>
   `  - { id: "${id}", provider: ${id.split("/")[0]}, upstream_model: "${id.split("/")[1]}", price: { input: 1, cached_input: 1, output: 2, web_search: 0.01 } }\n`;
@@ -475,9 +665,12 @@ const searchModelTests = {
   ),
 
   async "a budget serves as many requests as it can pay searches"(world) {
-    const openai = new OpenAI({ apiKey: SMALL_KEY, baseURL: `${world.base}/v1`, maxRetries: 0 });
     const chat = () =>
-      openai.chat.completions.create({ model: SEARCH_MODELS[0], max_tokens: 10, messages: [QUESTION] });
+      openai(world, SMALL_KEY).chat.completions.create({
+        model: SEARCH_MODELS[0],
+        max_tokens: 10,
+        messages: [QUESTION],
+      });
     await chat();
     await chat();
     await assert.rejects(chat(), /budget/);
@@ -496,6 +689,7 @@ export const suites = [
     tests: billTests,
   },
   { name: "web search", open: openSimulated, tests },
+  { name: "web search for OpenAI's clients", open: openSimulated, tests: openaiTests },
   {
     name: "web search, odd responses",
     open: (build) =>
