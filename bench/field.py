@@ -333,7 +333,9 @@ class Field:
     def metric(self, name: str, target: str = OURS) -> int:
         """A plain sample of the gateway's /metrics."""
         port = self.ports[target]["request"]
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=5) as answer:
+        request = urllib.request.Request(f"http://127.0.0.1:{port}/metrics")
+        request.add_header("Authorization", f"Bearer {MASTER_KEY}")
+        with urllib.request.urlopen(request, timeout=5) as answer:
             for line in answer.read().decode().splitlines():
                 if line.startswith(name + " "):
                     return int(line.split()[1])

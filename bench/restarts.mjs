@@ -86,7 +86,7 @@ const scenarios = {
     await world.stop();
     await expectSound(build, world.data);
     await world.start(settingsFor(mock, ""));
-    assert.match((await world.call("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="workspace"\} 0$/m);
+    assert.match((await world.admin("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="workspace"\} 0$/m);
     console.log(`receipts: ${ids.length}, each once; the store is sound, and no money is unaccounted`);
   },
 

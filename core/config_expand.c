@@ -80,6 +80,21 @@ static void expand(struct expansion *expansion, struct slice in)
 	}
 }
 
+void config_unescape(struct config_node *scalar, struct config_memory *memory)
+{
+	struct slice in = scalar->text;
+	struct text out;
+
+	if (!slice_contains(in, SLICE("$${")))
+		return;
+	out = config_text(memory, in.size);
+	for (; in.size; in = slice_after(in, 1))
+		if (!slice_starts_with(in, SLICE("$${")))
+			text_char(&out, in.data[0]);
+	if (!out.full)
+		scalar->text = text_slice(&out);
+}
+
 void config_complain_of_unset(const struct config_node *scalar, struct config_report *errors)
 {
 	config_complain(errors, scalar->line, scalar->column,

@@ -15,9 +15,13 @@
 
 enum { TAG_DIRECTIVES_MAX = 100 };
 
+/* What a map of this name holds is sent to other machines, so its variables are theirs, and ours must not get in. */
+#define FOREIGN_MAP SLICE("agents")
+
 struct level {
 	struct config_node *node;
 	struct config_node *key; /* map: its value comes next */
+	bool is_foreign;         /* it is FOREIGN_MAP, or lies in it */
 };
 
 struct anchor {
@@ -203,8 +207,12 @@ static void on_scalar(struct reader *reader, const yaml_event_t *event)
 	copy = config_copy(reader->memory, text);
 	node->text = slice_of(copy, copy ? text.size : 0);
 	node->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-	if (copy && !is_key && !reader->source->verbatim)
-		config_expand(node, reader->source, reader->memory, reader->errors);
+	if (copy && !is_key && !reader->source->verbatim) {
+		if (reader->depth && reader->levels[reader->depth - 1].is_foreign)
+			config_unescape(node, reader->memory);
+		else
+			config_expand(node, reader->source, reader->memory, reader->errors);
+	}
 	take_anchor(reader, event->data.scalar.anchor, node, mark);
 	place(reader, node, mark);
 	weigh(reader, node, mark);
@@ -214,6 +222,9 @@ static void on_open(struct reader *reader, enum config_kind kind, const yaml_cha
 	const yaml_mark_t *mark)
 {
 	struct config_node *node = make_node(reader, kind, mark);
+	const struct level *parent = reader->depth ? &reader->levels[reader->depth - 1] : nullptr;
+	const bool is_foreign =
+		parent && (parent->is_foreign || (parent->key && slice_equal(parent->key->text, FOREIGN_MAP)));
 
 	if (!node)
 		return;
@@ -224,7 +235,7 @@ static void on_open(struct reader *reader, enum config_kind kind, const yaml_cha
 	if (reader->depth == CONFIG_DEPTH_MAX)
 		fail(reader, mark, "nested too deeply (expected at most %d levels)", CONFIG_DEPTH_MAX);
 	if (!reader->broken)
-		reader->levels[reader->depth++] = (struct level){.node = node};
+		reader->levels[reader->depth++] = (struct level){.node = node, .is_foreign = is_foreign};
 }
 
 static void on_close(struct reader *reader, const yaml_mark_t *mark)

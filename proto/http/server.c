@@ -104,7 +104,7 @@ static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer
 		timer_arm(&server->shard->timers, &a->retry, shard_now_ns(server->shard) + ACCEPT_RETRY_MS * NS_PER_MS);
 }
 
-int http_server_listen(struct http_server *server, int listener, struct tls_listener *tls, bool at_loopback)
+int http_server_listen(struct http_server *server, int listener, struct tls_listener *tls)
 {
 	struct acceptor *a;
 
@@ -115,7 +115,6 @@ int http_server_listen(struct http_server *server, int listener, struct tls_list
 	a->server = server;
 	a->listener = listener;
 	a->tls = tls;
-	a->at_loopback = at_loopback;
 	a->accepting.op.done = on_accepted;
 	timer_init(&a->retry, on_retry);
 	a->next = server->acceptors;

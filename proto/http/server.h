@@ -46,7 +46,6 @@ struct http_request {
 	bool patient; /* set by the service: each byte that arrives adds to the body's time */
 	bool trusted; /* set by the service: the body gets all its room early, and so need not move */
 	bool over_tls;
-	bool at_loopback;        /* its listener is bound to a loopback address */
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
 	void *user;              /* the service's own */
 	/* The service's too. If set, it pauses a metered body that lacks room, which no share then refuses. */
@@ -97,9 +96,8 @@ int http_server_open(struct http_server **server, struct shard *shard, const str
 
 /*
  * Starts accepting on a listening socket (ring_listen); in the shard's thread. `tls` (NULL: plain) outlives the server.
- * Its requests get `at_loopback`.
  */
-int http_server_listen(struct http_server *server, int listener, struct tls_listener *tls, bool at_loopback);
+int http_server_listen(struct http_server *server, int listener, struct tls_listener *tls);
 
 /* New options for requests that begin from now on. */
 void http_server_configure(struct http_server *server, const struct http_server_options *options);

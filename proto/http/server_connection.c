@@ -522,7 +522,6 @@ void connection_open(struct acceptor *a, int socket, const struct sockaddr_stora
 		return;
 	}
 	c->peer = peer_of(peer);
-	c->at_loopback = a->at_loopback;
 	if (c->peer.family == AF_UNIX)
 		c->phase = PHASE_PREFACE;
 	list_append(&server->connections, &c->link);

@@ -93,7 +93,6 @@ struct connection {
 	uint32_t dropped_bytes;
 	uint8_t phase;
 	bool counted_peer;
-	bool at_loopback;
 	bool served; /* had a request before: when it is idle, it may be closed */
 	bool paused; /* too much is held: the stream does not receive */
 };
@@ -104,7 +103,6 @@ struct acceptor {
 	struct accepting accepting;
 	struct timer retry; /* accepting failed for want of descriptors or memory */
 	int listener;
-	bool at_loopback;
 	struct tls_listener *tls; /* NULL: plain */
 };
 

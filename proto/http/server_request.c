@@ -93,7 +93,6 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	if (!x)
 		return NULL;
 	x->request.over_tls = c->stream.layer != NULL;
-	x->request.at_loopback = c->at_loopback;
 	peer_print(&c->peer, &x->request.peer);
 	http_parser_limit(x->parser, &server->options.limits);
 	http_parser_begin(x->parser, &x->request.head, false);

@@ -205,27 +205,11 @@ static void print_metrics(const struct request *request, struct text *text)
 			"Log records lost: too many at once, or not writable.", log_dropped(gateway->log));
 }
 
-static bool is_forwarded(const struct http_head *head)
-{
-	const struct slice family = SLICE("x-forwarded-");
-
-	for (unsigned i = 0; i < head->header_count; i++) {
-		struct slice name = head->headers[i].name;
-
-		if (slice_equal_nocase(name, SLICE("forwarded")) || slice_equal_nocase(name, SLICE("via")) ||
-			slice_equal_nocase(name, SLICE("x-real-ip")) ||
-			(name.size > family.size && slice_equal_nocase(slice_of(name.data, family.size), family)))
-			return true;
-	}
-	return false;
-}
-
 static bool needs_admin_key(const struct request *request)
 {
 	const struct telemetry_settings *telemetry = &request->settings->telemetry;
 
-	return !telemetry->metrics_token && !telemetry->metrics_public &&
-	       (!request->http->at_loopback || is_forwarded(&request->http->head));
+	return !telemetry->metrics_token && !telemetry->metrics_public;
 }
 
 /* Where the admin API has its own listener, no other may tell whether a guess is an admin key. */

@@ -1,6 +1,6 @@
 /*
  * GET /metrics: every room's metrics, and those of the floors below. They show all tenants' names and spend. So without
- * telemetry.metrics_token or metrics_public, only a direct request at a loopback listener needs no admin key.
+ * telemetry.metrics_token or metrics_public, every request needs an admin key: one from loopback may be a proxy's.
  */
 #ifndef ROUTE_GATEWAY_METRICS_H
 #define ROUTE_GATEWAY_METRICS_H

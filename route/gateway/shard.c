@@ -387,7 +387,7 @@ static int listen_on(struct gateway_shard *gs, struct http_server *server, const
 {
 	int listener = ring_listen(gs->shard->ring, address, LISTEN_BACKLOG, true);
 
-	return listener < 0 ? listener : http_server_listen(server, listener, tls, address_is_loopback(address));
+	return listener < 0 ? listener : http_server_listen(server, listener, tls);
 }
 
 static int open_listeners(struct gateway_shard *gs, const struct snapshot *snapshot)
@@ -407,19 +407,6 @@ static int open_listeners(struct gateway_shard *gs, const struct snapshot *snaps
 	return 0;
 }
 
-/* A relay does not say which listener a request came to, so it counts as loopback only if all that it serves are. */
-static bool is_at_loopback(const struct settings *settings, int listener)
-{
-	if (listener >= 0)
-		return address_is_loopback(&settings_listener(settings, (unsigned)listener)->address);
-	if (listener == SOCKET_ADMIN_RELAY && settings->admin.has_address)
-		return address_is_loopback(&settings->admin.listener.address);
-	for (unsigned i = 0; i < settings->listener_count; i++)
-		if (!address_is_loopback(&settings->listeners[i].address))
-			return false;
-	return true;
-}
-
 static int take_sockets(struct gateway_shard *gs, const struct settings *settings, char *why, size_t why_bytes)
 {
 	const struct gateway_sockets *sockets = gs->gateway->sockets;
@@ -434,8 +421,7 @@ static int take_sockets(struct gateway_shard *gs, const struct settings *setting
 
 		if (sockets->all[i].shard == gs->shard->index)
 			err = http_server_listen(admin && gs->admin_server ? gs->admin_server : gs->server,
-				sockets->all[i].fd, tls ? &gs->listeners[listener].tls : NULL,
-				is_at_loopback(settings, listener));
+				sockets->all[i].fd, tls ? &gs->listeners[listener].tls : NULL);
 	}
 	return err ? say_why(why, why_bytes, "cannot listen", err) : 0;
 }

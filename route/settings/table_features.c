@@ -73,7 +73,7 @@ static const struct schema_field telemetry_fields[] = {
 		.secret = true,
 		.restricts = true,
 		.meaning = "A bearer token that `/metrics` requires on every listener. "
-			   "Unset: [a loopback listener is open, and others need an admin key](../monitoring.md#metrics)."},
+			   "Unset: [it needs an admin key](../monitoring.md#metrics)."},
 	ROW_BOOL("metrics_public", struct settings, telemetry.metrics_public, "false",
 		"Without a `metrics_token`, opens `/metrics` to anybody on every listener."),
 };

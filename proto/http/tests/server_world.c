@@ -270,7 +270,7 @@ int set_up(void **state)
 	timers_init(&w.shard.timers, w.shard.now_ns);
 	rand_seed(&w.shard.rand, 1);
 	assert_int_equal(http_server_open(&w.server, &w.shard, &options, &service, &w), 0);
-	assert_int_equal(http_server_listen(w.server, LISTENER, NULL, false), 0);
+	assert_int_equal(http_server_listen(w.server, LISTENER, NULL), 0);
 	return 0;
 }
 

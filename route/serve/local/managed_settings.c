@@ -15,7 +15,6 @@ enum { FRAME_BYTES = 256 };
 struct overlay {
 	const struct json_parser *json; /* views both settings, as the two items of a list */
 	struct arena *arena;
-	json_ref united; /* the company's permissions.deny */
 	struct text text;
 };
 
@@ -25,7 +24,16 @@ struct member {
 	json_ref below, above;
 };
 
-static void print_value(struct overlay *o, json_ref below, json_ref above);
+static void print_value(struct overlay *o, json_ref below, json_ref above, bool adds);
+
+/* A team adds to all lists in or below these members, since replacing one would lift a rule of the company. */
+static bool only_adds(struct slice key)
+{
+	static const char *const names[] = {"hooks", "deny", "ask", "deniedMcpServers", "disabledMcpjsonServers",
+		"blockedMarketplaces", "denyRead", "denyWrite", "deniedDomains", nullptr};
+
+	return slice_is_among(key, names);
+}
 
 static int compare_members(const void *a, const void *b)
 {
@@ -41,7 +49,7 @@ static json_ref set_member(const struct json_parser *json, json_ref object, stru
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
-static void print_object(struct overlay *o, json_ref below, json_ref above)
+static void print_object(struct overlay *o, json_ref below, json_ref above, bool adds)
 {
 	const struct json_parser *json = o->json;
 	size_t most = json_count(json, above) + (below == JSON_NONE ? 0 : json_count(json, below)), count = 0;
@@ -63,7 +71,7 @@ static void print_object(struct overlay *o, json_ref below, json_ref above)
 	text_char(&o->text, '{');
 	for (size_t i = 0; i < count; i++) {
 		json_put_key(&o->text, members[i].key);
-		print_value(o, members[i].below, members[i].above);
+		print_value(o, members[i].below, members[i].above, adds || only_adds(members[i].key));
 	}
 	text_char(&o->text, '}');
 }
@@ -84,19 +92,22 @@ static void print_items(struct overlay *o, json_ref list, json_ref except)
 		if (except != JSON_NONE && lists(o->json, except, at))
 			continue;
 		json_put(&o->text, NULL);
-		print_value(o, JSON_NONE, at);
+		print_value(o, JSON_NONE, at, false);
 	}
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
-static void print_value(struct overlay *o, json_ref below, json_ref above)
+static void print_value(struct overlay *o, json_ref below, json_ref above, bool adds)
 {
-	enum json_type type = json_type(o->json, above);
+	const bool stays = json_is(o->json, below, JSON_OBJECT) || (adds && json_is(o->json, below, JSON_ARRAY));
+	const enum json_type type = json_type(o->json, stays ? below : above);
 
-	if (!json_is(o->json, below, type) || (type == JSON_ARRAY && below != o->united))
+	if (!json_is(o->json, above, type)) /* a value of another kind would take its place */
+		above = below;
+	if (!stays || above == below)
 		below = JSON_NONE;
 	if (type == JSON_OBJECT) {
-		print_object(o, below, above);
+		print_object(o, below, above, adds);
 	} else if (type == JSON_ARRAY) {
 		text_char(&o->text, '[');
 		if (below != JSON_NONE)
@@ -114,14 +125,13 @@ static struct slice lay_over(struct request *request, struct slice company, stru
 	const struct iovec pieces[] = {
 		iovec_of(SLICE("[")), iovec_of(company), iovec_of(SLICE(",")), iovec_of(team), iovec_of(SLICE("]"))};
 	struct json_parser *json = request->worker->json;
-	struct overlay o = {json, &request->arena, JSON_NONE, arena_text(&request->arena, company.size + team.size)};
+	struct overlay o = {json, &request->arena, arena_text(&request->arena, company.size + team.size)};
 	json_ref below;
 
 	if (json_parse_pieces(json, &request->arena, pieces, countof(pieces)) < 0)
 		return SLICE_NONE;
 	below = json_first(json, 0);
-	o.united = set_member(json, set_member(json, below, SLICE("permissions")), SLICE("deny"));
-	print_value(&o, below, json_next(json, below));
+	print_value(&o, below, json_next(json, below), false);
 	return text_or(&o.text, SLICE_NONE);
 }
 
@@ -152,6 +162,22 @@ static void answer(struct request *request, struct slice settings, const uint8_t
 	request_send(request, &response);
 }
 
+/* Other workspaces may be other companies. */
+static bool people_sign_in_to(const struct request *request, const char *workspace)
+{
+	const struct caller_settings *callers = &request->settings->access.callers;
+
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		for (unsigned k = 0; k < callers->issuers[i].key_count; k++) {
+			const struct key_settings *key = tenant_index_item(request->snapshot->keys, TENANT_KEY,
+				slice_of_string(callers->issuers[i].keys[k].key_id));
+
+			if (key && strcmp(key->workspace, workspace) == 0)
+				return true;
+		}
+	return false;
+}
+
 static void page_settings(struct request *request)
 {
 	const char *id = request->key->team, *company = request->settings->for_people.agents.claude_code;
@@ -161,8 +187,9 @@ static void page_settings(struct request *request)
 	uint8_t sha256[SECRET_HASH_BYTES];
 	struct slice settings;
 
-	if (!company && !own) {
-		page_refuse(request, 404, SLICE("settings_not_found"), SLICE("No agents.claude_code is set here."),
+	if ((!company && !own) || !people_sign_in_to(request, request->key->workspace)) {
+		page_refuse(request, 404, SLICE("settings_not_found"),
+			SLICE("No agents.claude_code is set here, or no sign-in rule leads to this key's workspace."),
 			SLICE_NONE);
 		return;
 	}

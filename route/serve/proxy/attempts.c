@@ -227,7 +227,7 @@ static void send_to(struct proxy_call *call, const struct backend *backend)
 	struct request *request = call->base.request;
 	const struct upstream_settings *settings = &call->route->upstream;
 	struct slice query;
-	const bool has_memory = proxy_query_without_key(call, &query);
+	const bool has_memory = proxy_remove_key(call, &query);
 	const struct upstream_options options = {.handler = &handler,
 		.snapshot = request->shard_snapshot,
 		.arena = &request->arena,

@@ -219,11 +219,11 @@ static void add_framing(const struct proxy_call *call, struct text *text)
 		text_literal(text, WEBSOCKET_UPGRADE_LINES);
 	if (proxy_has_unexpected_body(call))
 		text_literal(text, "Connection: close\r\n");
-	if (head->has_length)
+	if (head->has_length && call->body.streams)
 		header_add_number(text, SLICE("Content-Length: "), head->content_length);
 	else if (call->body.streams)
 		text_literal(text, "Transfer-Encoding: chunked\r\n");
-	else if (head->chunked)
+	else if (head->has_length || head->chunked)
 		header_add_number(text, SLICE("Content-Length: "), call->body.whole.size);
 }
 

@@ -71,8 +71,8 @@ void proxy_stop(struct proxy_call *call);
 /* ---- key.c ---- */
 
 void proxy_move_key(struct request *request, const struct project_settings *project);
-/* Some SDKs send their key as a parameter too. False: out of memory. */
-bool proxy_query_without_key(const struct proxy_call *call, struct slice *result);
+/* Some SDKs send their key in the query or the body too. A body that streams is not searched. False: out of memory. */
+bool proxy_remove_key(struct proxy_call *call, struct slice *query);
 
 /* ---- match.c ---- */
 

@@ -7,6 +7,7 @@ admin:
 data_dir: ${TOLLGATE_DATA:-./data}
 durability: process
 shards: ${TOLLGATE_SHARDS:-0}
+telemetry: { metrics_public: true }
 
 providers:
   - name: openai

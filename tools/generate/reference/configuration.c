@@ -28,7 +28,7 @@ static const char introduction[] =
 	"```\n"
 	"\n"
 	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
-	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
+	"  need not be set. Nothing in `agents` is replaced. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
 	"  variable is an error in a field that [restricts something](operations.md#variables-and-secrets).\n"
 	"- **Defaults.** A field that is left out or `null` takes its default, or is unset. An unset list is\n"
 	"  empty, and an unset map has its fields' defaults. An unknown field is an error.\n"

@@ -30,7 +30,7 @@ export async function parallel(tasks, width) {
 export function send(world, method, target, { body, headers = {}, agent = world.agent, onHead } = {}) {
   return new Promise((resolve) => {
     const request = http.request({ host: "127.0.0.1", port: world.port, method, path: target, agent, headers: {
-      authorization: `Bearer ${target.startsWith("/admin") ? MASTER_KEY : KEY}`,
+      authorization: `Bearer ${/^\/(admin|metrics)/.test(target) ? MASTER_KEY : KEY}`,
       ...(body === undefined ? {} : { "content-type": "application/json", "content-length": Buffer.byteLength(body) }), ...headers,
     } });
     const timer = setTimeout(() => request.destroy(new Error(`no answer in ${CALL_MS} ms`)), CALL_MS);

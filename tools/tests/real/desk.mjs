@@ -142,7 +142,9 @@ export async function work(build, task) {
       return (task.isDirect || data.length >= bill().length) && data.reverse();
     }, "a receipt for each answer of the provider");
     const { data: budgets } = await getJson(`${GATEWAY}/admin/budgets`);
-    const metrics = await (await fetch(`${GATEWAY}/metrics`, { headers: { connection: "close" } })).text();
+    const metrics = await (
+      await fetch(`${GATEWAY}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}`, connection: "close" } })
+    ).text();
     const sockets = Number(metrics.match(/^tollgate_pages_total\{class="1xx"\} (\d+)/m)?.[1] ?? 0);
     return {
       agent,

@@ -151,7 +151,7 @@ static int listen_on_loopback(struct demo *demo)
 		return listener;
 	rc = getsockname(listener, (struct sockaddr *)&address, &size) < 0
 		     ? -errno
-		     : http_server_listen(demo->server, listener, NULL, true);
+		     : http_server_listen(demo->server, listener, NULL);
 	if (rc < 0)
 		ring_close_socket(demo->shard.ring, listener, false);
 	snprintf(demo->url, sizeof(demo->url), "http://127.0.0.1:%u/v1", ntohs(in->sin_port));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
-import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, freePort, openWorld, post, raw, run } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, OTHER_KEY, chat, eventually, freePort, openWorld, post, raw, run } from "../support/harness.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 
@@ -39,7 +39,7 @@ const ownListener = {
       await refused.text();
       assert.equal(await status(world.adminBase, "/v1/models", { headers: { authorization: `Bearer ${KEY}` } }), 404);
       for (const base of [world.base, world.adminBase])
-        for (const target of ["/healthz", "/readyz", "/metrics"]) assert.equal(await status(base, target), 200, `${base}${target}`);
+        for (const target of ["/healthz", "/readyz"]) assert.equal(await status(base, target), 200, `${base}${target}`);
     },
 
     async "the client commands find it"(world) {
@@ -313,7 +313,7 @@ const framing = {
   async "HEAD goes where GET goes, without a body"(world) {
     const targets = ["/healthz", "/readyz", "/metrics", "/v1/models", "/v1/models/test/mock", "/v1/models/none", "/v1/receipts/none", "/none"];
     for (const target of [...targets, "/admin/status", "/admin/receipts"]) {
-      const key = target.startsWith("/admin") ? MASTER_KEY : KEY;
+      const key = /^\/(admin|metrics)/.test(target) ? MASTER_KEY : KEY;
       const [got, headed] = await Promise.all(["GET", "HEAD"].map((method) =>
         raw(world.port, `${method} ${target} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${key}\r\nConnection: close\r\n\r\n`)));
       const top = (text) => text.slice(0, text.indexOf("\r\n\r\n") + 4);
@@ -395,7 +395,7 @@ const lockout = {
   },
 
   async "metrics count it"(world) {
-    const text = await (await fetch(`${world.base}/metrics`)).text();
+    const text = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     for (const name of ["lockouts_total", "lockout_refusals_total"]) assert.match(text, new RegExp(`^tollgate_${name} [1-9]`, "m"));
   },
 };

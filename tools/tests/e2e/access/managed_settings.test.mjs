@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { admin } from "../support/admin.mjs";
 import { ask, must, outcome } from "../support/bounds_world.mjs";
-import { openCompany, openCompanyCluster, signIn } from "../support/company_world.mjs";
+import { keyRule, openCompany, openCompanyCluster, signIn } from "../support/company_world.mjs";
 import { headOf, openGateway } from "../support/gateway.mjs";
 import { MASTER_KEY, run } from "../support/harness.mjs";
 
@@ -51,6 +51,47 @@ const tests = {
   },
 
   "a team's settings are laid over the company's": laysOver,
+
+  async "the gateway's variables are not filled in"(world) {
+    const hooks = (command) => ({ claude_code: { hooks: { Stop: [{ hooks: [{ type: "command", command }] }] } } }),
+      command = 'test "${PATH}" = "${NOT_SET_ANYWHERE%/*}"';
+    await world.configure(
+      { agents: hooks(`${command} $\${HOME}`), teams: [{ id: "web", agents: hooks(command) }] },
+      { keys: [keyRule("web")] },
+    );
+    const { settings } = await must(fetchSettings(world, await signIn(world, "ada")));
+    assert.deepEqual(
+      settings.hooks.Stop.map((entry) => entry.hooks[0].command),
+      [`${command} \${HOME}`, command],
+    );
+  },
+
+  async "a key gets nothing in a workspace to which no sign-in rule leads"(world) {
+    await world.configure({ agents: { claude_code: COMPANY } });
+    await must(admin(world, "POST", "/admin/workspaces", { id: "customer" }));
+    const outcomeIn = async (workspace) =>
+      fetchSettings(world, (await must(admin(world, "POST", "/admin/keys", { name: "k", workspace }))).secret);
+    assert.equal(outcome(await outcomeIn("customer")), "404 settings_not_found");
+    assert.equal((await outcomeIn("research")).status, 200);
+  },
+
+  async "a team adds to the company's hooks and restricting lists, whatever it writes"(world) {
+    const lists = (...items) => ({
+      hooks: { PreToolUse: items },
+      permissions: { ask: items },
+      deniedMcpServers: items,
+      sandbox: { filesystem: { denyRead: items } },
+    });
+    await world.configure({ agents: { claude_code: lists("company") } });
+    for (const [i, [claude_code, served]] of [
+      [lists("team"), lists("company", "team")],
+      [lists(), lists("company")],
+      [{ hooks: [], permissions: { ask: false }, deniedMcpServers: {}, sandbox: "off" }, lists("company")],
+    ].entries()) {
+      await must(admin(world, "POST", "/admin/teams", { id: `adds-${i}`, agents: { claude_code } }));
+      assert.deepEqual((await must(fetchSettings(world, await makeKey(world, `adds-${i}`)))).settings, served);
+    }
+  },
 
   async "no value of a team's takes the company's denials away"(world) {
     for (const claude_code of [

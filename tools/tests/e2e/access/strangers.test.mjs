@@ -1,8 +1,10 @@
 // What a caller without a key gets at a listener on every address, and who may read /metrics there.
 import assert from "node:assert/strict";
+import path from "node:path";
 import { read } from "../docs/pages.mjs";
+import { issue } from "../support/certificates.mjs";
 import { send } from "../support/client.mjs";
-import { KEY, MASTER_KEY, freePort } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, freePort, run } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
 
 const PUBLIC = [
@@ -66,16 +68,10 @@ const tests = {
       assert.equal(await scrape(world, (await makeToken(world, { name, role: "admin", [name]: ids })).secret), 403);
   },
 
-  async "/metrics is open at a loopback listener, unless a proxy has forwarded the request"(world) {
+  async "/metrics needs a key at a loopback listener too, since a proxy on the host may add no header"(world) {
     const local = { port: await freePort() };
     await world.start(config(world, { listen: `, { address: "127.0.0.1:${local.port}" }` }));
-    assert.deepEqual([await scrape(world), await scrape(local)], [401, 200]);
-    for (const name of ["Forwarded", "X-Forwarded-For", "x-forwarded-proto", "X-Forwarded-Host", "X-Real-IP", "Via"])
-      assert.deepEqual(
-        [await scrape(local, null, { [name]: "127.0.0.1" }), await scrape(local, MASTER_KEY, { [name]: "127.0.0.1" })],
-        [401, 200],
-        name,
-      );
+    assert.deepEqual([await scrape(world), await scrape(local), await scrape(local, MASTER_KEY)], [401, 401, 200]);
   },
 
   async "beside admin.address, the clients' listener tells nobody whether a guess is the master key"(world) {
@@ -85,6 +81,18 @@ const tests = {
       [await scrape(world, MASTER_KEY), await scrape(admin), await scrape(admin, MASTER_KEY)],
       [401, 401, 200],
     );
+  },
+
+  async "commands in the gateway's folder verify the name that its certificate has"(world) {
+    for (const name of ["gateway.example.com", "*.example.com"]) {
+      issue(world.folder, "server", { names: `DNS:${name}` });
+      const tls = `tls: { cert: ${world.folder}/server.pem, key: ${world.folder}/server.key }`;
+      await world.start(config(world, { admin: `, address: "127.0.0.1:${await freePort()}", ${tls}` }));
+      const keys = (...more) =>
+        run("env", ["-C", world.folder, path.resolve(world.build, "tollgate"), "keys", "list", ...more]);
+      assert.match((await keys("--ca", "issuer.pem")).stdout, /acme-app/);
+      assert.match((await keys()).stderr, /issued by nobody who is trusted/);
+    }
   },
 
   async "metrics_public opens /metrics, unless there is a token"(world) {

@@ -1,7 +1,7 @@
 // The official OpenAI SDK against the gateway. Everything here also runs with all newer kernel features masked.
 import assert from "node:assert/strict";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, openWorld, post, sse, withKeepalives } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, OTHER_KEY, chat, eventually, openWorld, post, sse, withKeepalives } from "../support/harness.mjs";
 
 const client = (world, options = {}) => new OpenAI({ apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0, ...options });
 const messages = [{ role: "user", content: "Say hello." }];
@@ -209,7 +209,7 @@ const tests = {
   async "liveness, readiness, metrics"(world) {
     assert.equal((await fetch(`${world.base}/healthz`)).status, 200);
     assert.equal((await fetch(`${world.base}/readyz`)).status, 200);
-    const metrics = await (await fetch(`${world.base}/metrics`)).text();
+    const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     assert.match(metrics, /^tollgate_requests_total\{.*\} \d+$/m);
     assert.match(metrics, /^# TYPE /m);
   },

@@ -14,7 +14,7 @@ import {
   withMoney,
 } from "../support/cluster_money.mjs";
 import { ringKey } from "../support/cluster_world.mjs";
-import { KEY, post, run, until } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, post, run, until } from "../support/harness.mjs";
 
 const budget = (tokens) => `budget: { monthly_usd: ${tokens / TOKENS_A_USD} }`;
 const key = (name, more) => `  - { name: ${name}, secret: ${name}-key${more ? `, ${more}` : ""} }\n`;
@@ -110,7 +110,10 @@ workspaces:
           "budget.exceeded n1 small",
           "budget.threshold n1 small",
         ]);
-        assert.match(await (await fetch(`${nodes[1].base}/metrics`)).text(), /^tollgate_cluster_borrows_total [1-9]/m);
+        assert.match(
+          await (await fetch(`${nodes[1].base}/metrics`, AS_ADMIN)).text(),
+          /^tollgate_cluster_borrows_total [1-9]/m,
+        );
       },
     ),
 
@@ -353,7 +356,7 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
         }
         assert.equal((await call(other, "poor-key", 100)).status, 402);
         assert.equal((await call(other, KEY, 500, HOSTED)).status, 402);
-        const metrics = await (await fetch(`${other.base}/metrics`)).text();
+        const metrics = await (await fetch(`${other.base}/metrics`, AS_ADMIN)).text();
         for (const line of [
           `budget_unreachable_total ${cases.length}`,
           'budget_refusals_total{scope="key",window="monthly"} 1',

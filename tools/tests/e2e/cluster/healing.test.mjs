@@ -5,7 +5,7 @@ import { openBatchProvider } from "../support/batch_provider.mjs";
 import { upstream } from "../support/batch_world.mjs";
 import { call, rightsOf, served, withMoney } from "../support/cluster_money.mjs";
 import { PATIENCE_MS, ringKey, withCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, eventually, run, until } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, eventually, run, until } from "../support/harness.mjs";
 
 const APP = "app-key",
   LONG = [128000, { stream: true }];
@@ -116,7 +116,10 @@ const tests = {
         );
       }
       assert.equal(provider.calls, 1);
-      assert.match(await (await fetch(`${other.base}/metrics`)).text(), /^tollgate_budget_unreachable_total 3$/m);
+      assert.match(
+        await (await fetch(`${other.base}/metrics`, AS_ADMIN)).text(),
+        /^tollgate_budget_unreachable_total 3$/m,
+      );
       await served(other, APP, 100);
     }),
 

@@ -6,7 +6,7 @@ import net from "node:net";
 import path from "node:path";
 import { clusterSuite, ringKey } from "../support/cluster_world.mjs";
 import { CHAT, call, expectSound } from "../support/generations.mjs";
-import { MASTER_KEY, chat, post, run, until } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, chat, post, run, until } from "../support/harness.mjs";
 
 const tollgate = (node, ...words) =>
   run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
@@ -41,7 +41,7 @@ const tests = {
   },
 
   async "the docs name each of the cluster's metrics"({ nodes: [n1] }) {
-    const text = await (await fetch(`${n1.base}/metrics`)).text();
+    const text = await (await fetch(`${n1.base}/metrics`, AS_ADMIN)).text();
     const page = fs.readFileSync(new URL("../../../../docs/reference/metrics.md", import.meta.url), "utf8");
     assert.match(text, /^tollgate_cluster_lag\{origin="n2"\} \d+$/m);
     assert.deepEqual(

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { openCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, run, until } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, run, until } from "../support/harness.mjs";
 
 const file = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
 admin: { master_key: ${MASTER_KEY} }
@@ -63,7 +63,7 @@ const tests = {
     write(n2, "fourth", "telemetry: { metrics: false }\n");
     assert.match(await reload(n2, 0, "--dry-run"), /not applied.*--publish/);
     assert.match(await reload(n2, 1), /added telemetry.metrics\nOnly.*not in force.*--publish/s);
-    assert.equal((await fetch(`${n2.base}/metrics`)).status, 404);
+    assert.equal((await fetch(`${n2.base}/metrics`, AS_ADMIN)).status, 404);
     assert.match(await reload(n2, 0), /not applied/);
     assert.equal((await sources(n2)).edit_ignored, true);
     write(n2, "third");

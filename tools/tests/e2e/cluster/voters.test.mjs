@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { ringKey, withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, freePort, run, until } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, freePort, run, until } from "../support/harness.mjs";
 
 const tollgate = (node, ...words) =>
   run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
@@ -15,7 +15,7 @@ const votersAt = async (node) =>
 const memberAt = async (node, name) => (await node.status()).members.find((member) => member.node === name);
 const problemAt = async (node, name) => (await node.status()).problems.find(({ alarm }) => alarm === name);
 const workspaceAt = async (node) => (await node.status()).rights.workspaces[0];
-const metrics = async (node) => (await fetch(`${node.base}/metrics`)).text();
+const metrics = async (node) => (await fetch(`${node.base}/metrics`, AS_ADMIN)).text();
 const change = (node, body) => node.admin("POST", "/admin/cluster/voters", body);
 const logs = (node, pattern) => until(() => pattern.test(node.gateway.child.output()), `${pattern} in the log`);
 

@@ -1,7 +1,7 @@
 // What the cache does not keep or serve, by every route and in both forms.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { KEY, eventually, post } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, eventually, post } from "../support/harness.mjs";
 import { openWithProvider } from "../support/own_provider.mjs";
 
 const SETTINGS = `  - { name: local, kind: openai_compatible, base_url: "PROVIDER_URL/local" }
@@ -208,7 +208,9 @@ const NATIVE_RESPONSES = ["responses", "gpt"],
   FINE = { text: "Fine." };
 
 async function heldBytes(world) {
-  return Number((await (await fetch(`${world.base}/metrics`)).text()).match(/\ntollgate_cache_serving_bytes (\d+)/)[1]);
+  return Number(
+    (await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/\ntollgate_cache_serving_bytes (\d+)/)[1],
+  );
 }
 
 const tests = {

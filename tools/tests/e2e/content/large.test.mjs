@@ -1,7 +1,7 @@
 // What is large takes another thread, and comes to the same as what is small.
 import assert from "node:assert/strict";
 import net from "node:net";
-import { KEY, MASTER_KEY, eventually, post } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, eventually, post } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 
 const CHAT = "/v1/chat/completions";
@@ -130,7 +130,7 @@ const tests = {
           }),
       ),
     );
-    const metrics = async () => (await fetch(`${world.base}/metrics`)).text();
+    const metrics = async () => (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     await eventually(async () => /^tollgate_requests_in_flight 0$/m.test(await metrics()), "no request but the scrape");
   },
 };

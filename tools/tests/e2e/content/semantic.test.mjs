@@ -1,7 +1,7 @@
 // The semantic cache, with the real table alone and with a provider's vectors. semantic_encoder.test.mjs has the encoder.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { KEY, OTHER_KEY, eventually, freePort, post, run } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, OTHER_KEY, eventually, freePort, post, run } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 
 const TRAPS = new URL("../../../../bench/pairs/traps.jsonl", import.meta.url).pathname;
@@ -165,7 +165,7 @@ const builtIn = {
     assert.equal((await figures(world, "checked")).false_hit_rate, 0.5);
     assert.equal((await figures(world)).false_hit_rate, null);
     assert.match(
-      await (await fetch(`${world.base}/metrics`)).text(),
+      await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text(),
       /^tollgate_cache_semantic_false_hits_total\{workspace="checked"\} 1$/m,
     );
     await eventually(async () => (await ask(ASKED)).status === "miss", "the entry is dropped");

@@ -1,6 +1,6 @@
 // A page shows the state in force, and an input means what the page shows.
 import assert from "node:assert/strict";
-import { KEY, chat, eventually } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, chat, eventually } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 import { admin, browserSuite } from "./browser.mjs";
 
@@ -397,7 +397,7 @@ const tests = {
     const first = long();
     await eventually(() => world.calls.length === 1, "the first call at the provider");
     const second = long(),
-      metrics = async () => (await fetch(`${world.base}/metrics`)).text();
+      metrics = async () => (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     await eventually(async () => /^tollgate_queue_requests 1$/m.test(await metrics()), "the second call's wait");
     resolve();
     await Promise.all([first, second]);

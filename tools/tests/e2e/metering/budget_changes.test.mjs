@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
 import { call, served, useUp, withMoney } from "../support/cluster_money.mjs";
-import { eventually, until } from "../support/harness.mjs";
+import { AS_ADMIN, eventually, until } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const CALL_USD = 0.01; // the provider reports one token of output
@@ -156,7 +156,7 @@ tests["gauges have the limit and the spend of workspaces and teams, and of no ke
   );
   await change(world, "PATCH", "/teams/gauged", { budget: { weekly_usd: 2.5 } });
   assert.equal((await own.call()).status, 200);
-  const lines = (await (await fetch(`${world.base}/metrics`)).text())
+  const lines = (await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text())
     .split("\n")
     .filter((line) => /^tollgate_budget.*"gauged"/.test(line));
   const labels = (scope, window) => `{scope="${scope}",id="gauged",workspace="gauged",window="${window}"}`;

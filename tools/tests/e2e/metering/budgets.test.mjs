@@ -6,6 +6,7 @@ import http from "node:http";
 import path from "node:path";
 import { budgetRefusals } from "../support/admin.mjs";
 import {
+  AS_ADMIN,
   KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, postAndRead, run, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
 
@@ -45,7 +46,7 @@ const call = async (world, key, more = {}, path = "/v1/chat/completions") => {
 };
 
 const metric = async (world, name) =>
-  Number((await (await fetch(`${world.base}/metrics`)).text()).match(new RegExp(`^${name.replace(/[{}]/g, "\\$&")} (\\d+)`, "m"))[1]);
+  Number((await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(new RegExp(`^${name.replace(/[{}]/g, "\\$&")} (\\d+)`, "m"))[1]);
 
 async function receiptsOf(world, keep) {
   const kept = [];

@@ -1,6 +1,6 @@
 // Limits of what is not a key: a provider's credential, a client's address, a workspace besides its plan.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, chat, openWorld, post, postAndRead } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, chat, openWorld, post, postAndRead } from "../support/harness.mjs";
 
 const provider = (name, credentials, more = "") => `  - name: ${name}
     kind: openai_compatible
@@ -26,7 +26,7 @@ async function receiptOf(world, answer) {
 }
 
 async function metric(world, name) {
-  const text = await (await fetch(`${world.base}/metrics`)).text();
+  const text = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
   return Number(text.match(new RegExp(`^${name} (\\d+)`, "m"))[1]);
 }
 

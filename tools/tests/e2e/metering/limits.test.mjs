@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import OpenAI from "openai";
 import {
+  AS_ADMIN,
   KEY, MASTER_KEY, chat, configuration, eventually, freePort, openWorld, post, postAndRead, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
 
@@ -241,7 +242,7 @@ const tests = {
   },
 
   async "refusals are counted by kind"(world) {
-    const metrics = await (await fetch(`${world.base}/metrics`)).text();
+    const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     for (const kind of ["rpm", "rph", "rpd", "tpm", "concurrency"]) {
       const value = Number(metrics.match(new RegExp(`tollgate_limit_refusals_total\\{kind="${kind}"\\} (\\d+)`))[1]);
       assert.ok(value > 0, kind);
@@ -258,7 +259,7 @@ const leasing = {
     let calls = 6000;
     await eventually(async () => before - (await call(world, "ample-key")).number("x-ratelimit-remaining") === ++calls,
       "the leases have ended, and each call was counted once");
-    const metrics = await (await fetch(`${world.base}/metrics`)).text();
+    const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     assert.ok(Number(metrics.match(/tollgate_limit_leased_total (\d+)/)[1]) > 0);
   },
 };

@@ -5,6 +5,7 @@ import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
 import { admin, receiptOf } from "../support/admin.mjs";
 import {
+  AS_ADMIN,
   MASTER_KEY,
   configuration,
   eventually,
@@ -25,7 +26,7 @@ const say = [{ role: "user", content: "Say hello." }];
 const keyWith = async (world, budget, more) =>
   (await admin(world, "POST", "/admin/keys", { name: "test", budget, ...more })).json.secret;
 const overruns = async (world) =>
-  (await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_budget_overruns_total (\d+)/m)[1];
+  (await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/^tollgate_budget_overruns_total (\d+)/m)[1];
 
 // Each asks through its official SDK, and tells whether the answer ended for its length.
 const DIALECTS = {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { MASTER_KEY, chat, configuration, eventually, freePort, postAndRead, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, chat, configuration, eventually, freePort, postAndRead, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 const RACERS = 64, SHARDS = 4, WINDOW_MS = 60000, PLENTY = 1000000;
 const SEED = Number(process.env.RACE_SEED ?? Date.now() % 1000000);
@@ -121,17 +121,17 @@ const tests = {};
 for (const r of rounds)
   tests[`${r.key}, seed ${SEED}: never more than there is, and all of it`] = (world) => check(r, world);
 tests["no reservation is left"] = async (world) => {
-  const metrics = await (await fetch(`${world.base}/metrics`)).text();
+  const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
   assert.match(metrics, /^tollgate_budget_overruns_total 0$/m);
   await world.gateway.stop();
   const sound = await run(`${world.build}/tollgate`, ["check", "--receipts", "-d", path.join(world.dataDir, "data")]);
   assert.equal(sound.code, 0, sound.stdout);
   world.gateway = await world.start();
-  assert.match(await (await fetch(`${world.base}/metrics`)).text(), /^tollgate_budget_unaccounted_usd\{scope="key"\} 0$/m);
+  assert.match(await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text(), /^tollgate_budget_unaccounted_usd\{scope="key"\} 0$/m);
 };
 
 const unaccounted = async (world) =>
-  nusd((await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_budget_unaccounted_usd\{scope="key"\} (\S+)$/m)[1]);
+  nusd((await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/^tollgate_budget_unaccounted_usd\{scope="key"\} (\S+)$/m)[1]);
 
 const crash = {
   name: "races over SIGKILL",

@@ -1,6 +1,6 @@
 // What the gateway saved: each part on its receipt, and their sums in spend, the metrics and the command.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, PATIENT, chat, eventually, run, startGateway } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, PATIENT, chat, eventually, run, startGateway } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 // What a call costs at each model, in nano-USD: the provider counts 10 tokens in and 1 out.
@@ -110,7 +110,7 @@ async function assertSums(world) {
     }
     assert.deepEqual(listed((await get(world, `/spend/breakdown?by=${by}`)).total), total, by);
   }
-  const metrics = await (await fetch(`${world.base}/metrics`)).text(),
+  const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text(),
     metric = (name) => nusd(metrics.split(`\n${name} `)[1].split("\n")[0]);
   const parts = ["cache", "cache_cost", "routing", "routing_cost", "prompt_cache"].map((part) =>
     metric(`tollgate_savings_part_usd{part="${part}"}`),

@@ -59,6 +59,7 @@ function settingsOf(world) {
     data_dir: `${world.folder}/data`,
     shards: 1,
     log: { access: false },
+    telemetry: { metrics_public: true }, // for the flood of scrapes
     lockout: { failures: 0 },
     drain_timeout_ms: 0,
     routing: { retries: { pause_ms: 0 } },

@@ -70,7 +70,7 @@ const tests = {
       ["Hello from", "max_tokens", 2],
     );
     assert.equal((await post(user, "/v1/chat/completions", chat("demo"), { key: null })).status, 401);
-    assert.equal((await fetch(`${user.base}/metrics`, { headers: { via: "1.1 proxy" } })).status, 401);
+    assert.equal((await fetch(`${user.base}/metrics`, { headers: {} })).status, 401);
     await gateway.stop();
     assert.doesNotMatch(gateway.stderr, /open: (?!system calls)/);
     assert.ok(

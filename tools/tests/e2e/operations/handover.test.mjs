@@ -505,7 +505,7 @@ const failures = {
     assert.notEqual(await world.statusOrWait(chat("m", { max_tokens: 401 }), { key }), 200);
     await world.stop();
     await world.start({ shards: 1, more: "reservations: worst_case" });
-    assert.match((await world.call("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="key"\} 0.6$/m);
+    assert.match((await world.admin("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="key"\} 0.6$/m);
   },
 
   async "either side is killed at any moment: every answered call has one receipt"(world) {

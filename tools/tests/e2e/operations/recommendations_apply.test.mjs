@@ -5,6 +5,7 @@ import http from "node:http";
 import { clusterSuite } from "../support/cluster_world.mjs";
 import { openDated } from "../support/dated_world.mjs";
 import {
+  AS_ADMIN,
   MASTER_KEY,
   chat,
   eventually,
@@ -413,7 +414,7 @@ const weekly = {
     await world.startAt("2027-03-02T13:00:00Z");
     await ranOn("2027-03-02");
     const first = await status(),
-      metrics = await (await fetch(`${world.base}/metrics`)).text();
+      metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     assert.match(metrics, /^tollgate_recommendations_open\{type="cost"\} 1$/m);
     await eventually(
       () => new RegExp(`there are recommendations.*open\\W+${first.open}`).test(world.gateway.child.output()),

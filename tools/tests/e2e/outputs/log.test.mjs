@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { KEY, chat, eventually, openWorld, run } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, chat, eventually, openWorld, run } from "../support/harness.mjs";
 
 const REQUESTS = 30000;
 
 async function metric(world, name) {
-  const page = await (await fetch(`${world.base}/metrics`)).text();
+  const page = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
   const line = page.split("\n").find((text) => text.startsWith(`${name} `));
   assert.ok(line, `${name} is in /metrics`);
   return Number(line.split(" ")[1]);

@@ -1,6 +1,6 @@
 // /metrics: who may read it, and Prometheus' text format 0.0.4 line by line.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, chat, freePort, openWorld, post } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, chat, freePort, openWorld, post } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
 
 const LABEL = String.raw`[a-z_]+="(?:[^"\\]|\\["\\n])*"`;
@@ -61,7 +61,7 @@ const format = {
       for (const model of ["mock", "mock-status-500", "mock-invalid-json"])
         for (const stream of [false, true])
           await (await post(world, "/v1/chat/completions", chat(model, { stream }))).text();
-      const series = readMetrics(await (await fetch(`${world.base}/metrics`)).text());
+      const series = readMetrics(await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text());
       assert.equal(series.get('tollgate_deployment_attempts_total{deployment="mock/primary/a\tb\\"c\\\\é\\nd"}'), 0);
       assert.ok(series.get('tollgate_upstream_failures_total{kind="status"}') >= 2);
     },
@@ -71,7 +71,7 @@ const format = {
 const access = operatorSuite("metrics, access", {
   async "a token is required of everybody, from the reload on"(world) {
     await world.start();
-    assert.equal((await world.ask("GET", "/metrics", undefined, null)).status, 200);
+    assert.equal((await world.ask("GET", "/metrics", undefined, MASTER_KEY)).status, 200);
     await world.reload(world.config("telemetry: { metrics_token: scraper }"));
     for (const key of [null, "scrape", "scraperscraper", KEY, MASTER_KEY])
       assert.equal((await world.ask("GET", "/metrics", undefined, key)).status, 401);
@@ -84,7 +84,7 @@ const access = operatorSuite("metrics, access", {
     await world.start(world.config("telemetry: { metrics_on: admin }", { admin: `, address: ${address}` }));
     assert.equal((await world.ask("GET", "/metrics")).status, 404);
     assert.equal((await world.ask("GET", "/readyz")).status, 200);
-    assert.match(await (await fetch(`http://${address}/metrics`)).text(), /^tollgate_store_writable 1$/m);
+    assert.match(await (await fetch(`http://${address}/metrics`, AS_ADMIN)).text(), /^tollgate_store_writable 1$/m);
   },
 });
 

@@ -75,6 +75,28 @@ const tests = {
     }
   },
 
+  async "a key that the body repeats does not pass, and the rest of the body does"(world) {
+    const passed = async (body, type) =>
+      (await send(world, "POST", "/api/hub/other", { body, headers: { "content-type": type } })).text;
+    const masked = "x".repeat(KEY.length);
+    for (const [sent, rest] of [
+      [{ api_key: KEY }, {}],
+      [{ api_key: KEY, token: KEY, q: 1 }, { q: 1 }],
+      [
+        { q: "a", auth: { token: KEY }, api_key: KEY, page: 2 },
+        { q: "a", auth: {}, page: 2 },
+      ],
+      [
+        { keys: ["a", KEY], auth: `Bearer ${KEY}`, 'a"b': KEY },
+        { keys: ["a", masked], auth: `Bearer ${masked}`, 'a"b': masked },
+      ],
+    ])
+      for (const indent of [0, 2])
+        assert.deepEqual(JSON.parse(await passed(JSON.stringify(sent, null, indent), "application/json")), rest);
+    assert.equal(await passed(`q=1&key=${KEY}&page=2`, "application/x-www-form-urlencoded"), "q=1&page=2");
+    assert.equal(await passed(`<key>${KEY}</key>${KEY}`, "text/xml"), `<key>${masked}</key>${masked}`);
+  },
+
   async "a key in a usual header comes first, and no key is logged or kept"(world) {
     const ids = [];
     for (const headers of [

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { issue } from "../support/certificates.mjs";
 import {
+  AS_ADMIN,
   chat,
   configuration,
   freePort,
@@ -148,7 +149,7 @@ async function headers(world) {
 // "name type" for each family, "name{label}" for each label of a series.
 async function metrics(world) {
   await (await post(world, "/v1/chat/completions", chat("test/mock", { stream: true }))).text();
-  const text = await (await fetch(`${world.base}/metrics`)).text();
+  const text = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
   const found = new Set(text.match(/(?<=^# TYPE ).*/gm));
   for (const [, name, labels] of text.matchAll(/^(\w+)\{(.*)\} /gm))
     for (const [, label] of labels.matchAll(/(\w+)="[^"]*"/g)) found.add(`${name}{${label}}`);

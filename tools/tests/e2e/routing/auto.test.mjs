@@ -1,6 +1,6 @@
 // `auto`: the request's score and bucket, the order of the models that fit, hints, rules, and what the receipt says of all of it.
 import assert from "node:assert/strict";
-import { MASTER_KEY, PATIENT, eventually, openWorld, post, sse } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, PATIENT, eventually, openWorld, post, sse } from "../support/harness.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 
@@ -132,7 +132,7 @@ const explained = {
       });
       return { status: answer.status, body: await answer.json() };
     };
-    const calls = async () => (await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_upstream_attempts_total (\d+)/m)[1];
+    const calls = async () => (await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/^tollgate_upstream_attempts_total (\d+)/m)[1];
     const before = await calls();
     const { status, body } = await explain(`key=${id}`, { model: "auto", tools, messages: [{ role: "user", content: HARD }] });
     assert.equal(status, 200, JSON.stringify(body));

@@ -1,7 +1,7 @@
 // Breakers, cooldowns, credentials, the retry budget, bounds and balance, against a provider that does what the test tells it from one call to the next.
 import assert from "node:assert/strict";
 import http from "node:http";
-import { KEY, MASTER_KEY, chat, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, chat, eventually, forgive, openWorld, post, sse } from "../support/harness.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 
@@ -152,7 +152,7 @@ const breakers = {
     assert.equal((await deployment(world, "one/default/m")).breaker, "half_open");
     assert.equal((await ask(world, "t/one")).status, 200);
     assert.equal((await deployment(world, "one/default/m")).breaker, "closed");
-    const metrics = await (await fetch(`${world.base}/metrics`)).text();
+    const metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     assert.match(metrics, /^tollgate_deployment_breaker\{deployment="one\/default\/m"\} 0$/m);
     assert.match(metrics, /^tollgate_deployment_breaker_openings_total\{deployment="one\/default\/m"\} 2$/m);
   },
@@ -468,7 +468,7 @@ const storm = {
     await waves(10, () => ask(world, "t/even"));
     world.provider.calls.length = 0;
     await waves(30, () => ask(world, "t/even"));
-    const calls = world.provider.calls.length, metrics = await (await fetch(`${world.base}/metrics`)).text();
+    const calls = world.provider.calls.length, metrics = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     // The second in which it began may have had more than its share, or less.
     assert.ok(calls >= 300 * 1.1 && calls <= 300 * 1.2 + 10, `${calls} calls for 300`);
     assert.match(metrics, /^tollgate_retries_refused_total [1-9]/m);
@@ -517,7 +517,7 @@ const shared = {
 const QUICK = "{ breaker: { consecutive_failures: 3, open_ms: 300 }, retries: { pause_ms: 0 } }";
 // The first of two is slow from some moment on: with hedging the second is asked beside it, seldom.
 const metric = async (world, name) =>
-  Number((await (await fetch(`${world.base}/metrics`)).text()).match(new RegExp(`^${name} (\\d+)$`, "m"))[1]);
+  Number((await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(new RegExp(`^${name} (\\d+)$`, "m"))[1]);
 
 // Until its times are known so well that calls leave some of what may be hedged: a twentieth of 40 is two.
 async function learn(world, model, more) {

@@ -1,7 +1,7 @@
 // Where no other candidate is left, a call's attempts go to the deployment that failed it.
 import assert from "node:assert/strict";
 import { receiptOf } from "../support/admin.mjs";
-import { KEY, chat, eventually, post } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, chat, eventually, post } from "../support/harness.mjs";
 import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 
 // For each model, the words of its rate limit, and the seconds that the client is told.
@@ -184,7 +184,7 @@ const defaults = {
 // The provider has answered, and the gateway has taken note of that.
 async function pause(world, more, options) {
   const failures = async () =>
-    (await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_\w+\{.*"status"\} \d+$/m)?.[0];
+    (await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/^tollgate_\w+\{.*"status"\} \d+$/m)?.[0];
   const before = await failures();
   await world.answer(failing(500));
   const answer = post(world, "/v1/chat/completions", chat("x", { max_tokens: 100, ...more }), options).catch(

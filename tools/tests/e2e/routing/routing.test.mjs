@@ -1,6 +1,6 @@
 // Which deployments a call is given to: the request's hints and chain, what the configuration leaves in use, attempts and total time.
 import assert from "node:assert/strict";
-import { KEY, MASTER_KEY, PATIENT, chat, openWorld, post } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, PATIENT, chat, openWorld, post } from "../support/harness.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 
@@ -115,7 +115,7 @@ const failing = (id, count, provider = "mock", upstream = "mock-status-500") =>
   `  - { id: ${id}, price: { input: 1, output: 1 }, deployments: [${Array(count).fill(`{ provider: ${provider}, upstream_model: ${upstream} }`).join(", ")}] }\n`;
 
 async function calls(world) {
-  return Number((await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_upstream_attempts_total (\d+)/m)[1]);
+  return Number((await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(/^tollgate_upstream_attempts_total (\d+)/m)[1]);
 }
 
 function attempts(most) {

@@ -1,6 +1,6 @@
 // routing.shadow_percent: a better model is asked too, after the answer; what both say is compared, and what it costs is told apart.
 import assert from "node:assert/strict";
-import { MASTER_KEY, PATIENT, eventually, openWorld, post, sse } from "../support/harness.mjs";
+import { AS_ADMIN, MASTER_KEY, PATIENT, eventually, openWorld, post, sse } from "../support/harness.mjs";
 
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
 const EASY = "Thanks!";
@@ -69,7 +69,7 @@ const shadows = {
   },
 
   async "no client is counted, and metrics tell the sums"(world) {
-    const text = await (await fetch(`${world.base}/metrics`)).text();
+    const text = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
     const value = (name) => Number(text.match(new RegExp(`^tollgate_${name} (\\d+)`, "m"))[1]);
     assert.equal(value("shadows_compared_total"), 2);
     assert.equal(value("shadow_agreement_permille_total"), 2000);

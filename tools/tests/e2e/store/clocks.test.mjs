@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { ownClock } from "../../faults/host.mjs";
 import {
+  AS_ADMIN,
   MASTER_KEY,
   chat,
   configuration,
@@ -88,7 +89,7 @@ const cases = {
     assert.equal(Math.round(doubted.clock_ahead_s / DAY_S), 400);
     assert.match(doubted.trusted_time, /^2031-03-10T12/);
     assert.match(
-      await (await fetch(`${world.base}/metrics`)).text(),
+      await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text(),
       /^tollgate_retention_clock_ahead_seconds 345\d{5}$/m,
     );
 

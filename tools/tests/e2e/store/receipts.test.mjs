@@ -1,6 +1,7 @@
 // Receipts as they are asked for, and what of a call they, the access log and the metrics have to agree on.
 import assert from "node:assert/strict";
 import {
+  AS_ADMIN,
   KEY,
   MASTER_KEY,
   chat,
@@ -38,7 +39,7 @@ const logged = (world, id) =>
   }, `the log line of ${id}`);
 
 async function counted(world, label) {
-  const text = await (await fetch(`${world.base}/metrics`)).text();
+  const text = await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text();
   return Number(
     text.match(new RegExp(`^tollgate_requests_total\\{api="chat.completions",class="${label}"\\} (\\d+)`, "m"))?.[1] ??
       0,

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { AS_ADMIN, KEY, MASTER_KEY, chat, configuration, eventually, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 const OLD = 3000; // receipts of the first minute of 2026, which `lookup` writes
 const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
@@ -14,7 +14,7 @@ const ask = async (world, target, headers = admin) => {
 };
 
 const metric = async (world, name) =>
-  Number((await (await fetch(`${world.base}/metrics`)).text()).match(new RegExp(`^${name} (\\d+)`, "m"))[1]);
+  Number((await (await fetch(`${world.base}/metrics`, AS_ADMIN)).text()).match(new RegExp(`^${name} (\\d+)`, "m"))[1]);
 
 const spent = async (world) => (await ask(world, "/admin/spend?by=workspace")).body;
 

@@ -99,7 +99,9 @@ function addHelpers(world) {
   world.admin = async (method, target, body) =>
     (await fetchWhole(world, target, body, { method, key: MASTER_KEY, headers: { connection: "close" } })).json;
   world.metric = async (name) => {
-    const page = await fetch(`${world.base}/metrics`, { headers: { connection: "close" } });
+    const page = await fetch(`${world.base}/metrics`, {
+      headers: { authorization: `Bearer ${MASTER_KEY}`, connection: "close" },
+    });
     return Number((await page.text()).match(`\ntollgate_cache_${name} (\\S+)`)[1]);
   };
   world.receipt = ({ headers }) =>

@@ -231,7 +231,7 @@ async function openGenerations(build) {
     // Resolves with a chat's status, or with "waits" after it has left the queue again.
     async statusOrWait(body, options) {
       const leaving = new AbortController(),
-        waits = async () => /^tollgate_queue_requests [1-9]/m.test((await world.call("/metrics")).text);
+        waits = async () => /^tollgate_queue_requests [1-9]/m.test((await world.admin("/metrics")).text);
       let status;
       world.call(CHAT, body, { ...options, signal: leaving.signal }).then(
         (answer) => (status = answer.status),

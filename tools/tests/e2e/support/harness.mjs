@@ -13,6 +13,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 export const KEY = "demo-key-for-tests-0123456789";
 export const OTHER_KEY = "other-key-for-tests-0123456789";
 export const MASTER_KEY = "master-key-for-tests-0123456789";
+export const AS_ADMIN = { headers: { authorization: `Bearer ${MASTER_KEY}` } }; // for fetch()
 
 // Each file has a process of its own, and many of them import the providers' large SDKs.
 enableCompileCache();

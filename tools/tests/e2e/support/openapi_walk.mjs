@@ -1,6 +1,6 @@
 // Calls every route once or more, with all that it needs. `call(method, target, body, options)` judges each answer, and returns its JSON.
 import { fileOf, line, request } from "./batch_world.mjs";
-import { chat, eventually, post } from "./harness.mjs";
+import { MASTER_KEY, chat, eventually, post } from "./harness.mjs";
 import { discovery, startIssuer } from "./issuers.mjs";
 
 const MODEL = "north/small";
@@ -256,8 +256,8 @@ async function operations(call, world) {
   ])
     await call("GET", `/admin/${target}`);
   await call("DELETE", "/admin/cache?workspace=default");
-  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/ui", "/ui/keys"])
-    await call("GET", target);
+  for (const target of ["/healthz", "/readyz", "/openapi.json", "/ui", "/ui/keys"]) await call("GET", target);
+  await call("GET", "/metrics", undefined, { key: MASTER_KEY });
   for (const target of ["/admin/issuers", "/.well-known/oauth-protected-resource/mcp/tools"]) await call("GET", target);
 
   const leave = new AbortController();
