@@ -148,6 +148,16 @@ struct WOLFSSL_CTX *tls_server_choose(const struct tls_server *server, const str
 	return best->ctx;
 }
 
+const char *tls_server_name(const struct tls_server *server)
+{
+	const struct tls_certificate *first = server->certificates;
+
+	for (unsigned i = 0; i < first->name_count; i++)
+		if (*first->names[i] && slice_is_alnum_or(slice_of_string(first->names[i]), "*.-"))
+			return first->names[i];
+	return nullptr;
+}
+
 int64_t tls_server_not_after_s(const struct tls_server *server)
 {
 	int64_t first = INT64_MAX;

@@ -37,6 +37,9 @@ bool tls_server_allows(
 /* With the certificate for the name that it asks for, of the kind that it takes. */
 struct WOLFSSL_CTX *tls_server_choose(const struct tls_server *server, const struct tls_hello *hello);
 
+/* A name that its first certificate is for, which may begin with "*."; null: it has none. */
+const char *tls_server_name(const struct tls_server *server);
+
 /* When the first of its certificates ends, in Unix time. */
 int64_t tls_server_not_after_s(const struct tls_server *server);
 

@@ -1,9 +1,9 @@
 /*
  * See config_exchange.h. The control thread and the cluster's share the struct under its mutex. No shard takes that.
  *
- * Configurations are compared with defaults and variables filled in. Layout, order, secrets and the models that a
- * wildcard finds do not count. Nodes of two releases are compared only if both offer the same settings for providers,
- * models and prices. A version that no other member has fetched is unavailable while its node is down. With voters, an
+ * Configurations are compared as route/settings/meaning.h says. A node of release 0.7.0 tells only of its providers,
+ * models and prices.
+ * A version that no other member has fetched is unavailable while its node is down. With voters, an
  * acknowledged change is undone only if two begin at the same moment, and a node is cut off or slow just then.
  */
 #include "route/cluster/config_exchange.h"
@@ -78,6 +78,8 @@ static void publish(struct config_exchange *exchange, struct gossip *gossip)
 		pack_u64(&writer, own->meaning.of[part]);
 	pack_u64(&writer, own->meaning.tables);
 	pack_string(&writer, slice_of_string(own->reason));
+	for (unsigned part = 0; part < WRITTEN_PARTS; part++)
+		pack_u64(&writer, own->meaning.written[part]);
 	record.value = packed(&writer);
 	if (!before || !slice_equal(before->value, record.value))
 		gossip_write(gossip, &record, NULL); /* If it fails, the next tick tries again. */
@@ -99,6 +101,8 @@ static uint32_t read_state(const struct gossip_record *record, struct state *sta
 	state->meaning.tables = unpack_u64(&reader);
 	reason = unpack_string(&reader);
 	snprintf(state->reason, sizeof(state->reason), "%.*s", (int)reason.size, reason.data);
+	for (unsigned part = 0; part < WRITTEN_PARTS; part++)
+		state->meaning.written[part] = unpack_has_more(&reader) ? unpack_u64(&reader) : 0;
 	return reader.bad ? 0 : boot;
 }
 
@@ -253,14 +257,26 @@ static const char *find_difference(const struct state *own, const struct state *
 		"The providers and models differ.", "The catalog's prices differ.",
 		"The providers and the catalog's prices differ.", "The models and the catalog's prices differ.",
 		"The providers, the models and the catalog's prices differ."};
+	static const char *const written[WRITTEN_PARTS] = {
+		[WRITTEN_MODELS] = "The providers, the models or the catalog's prices differ.",
+		[WRITTEN_KEYS] = "The keys differ.",
+		[WRITTEN_OTHERS] = "A shared section differs, such as workspaces, teams, identity or routing."};
+	const bool has_same_tables = own->meaning.tables == state->meaning.tables;
 	unsigned parts = 0;
 
-	if (own->flags & state->flags & COMPARES && (own->flags ^ state->flags) & ESTIMATES)
+	if (!(own->flags & state->flags & COMPARES))
+		return nullptr;
+	if ((own->flags ^ state->flags) & ESTIMATES)
 		return "The setting `reservations` differs.";
-	for (unsigned part = 0; part < MEANING_PARTS; part++)
+	for (unsigned part = 0; has_same_tables && part < MEANING_PARTS; part++)
 		parts |= (unsigned)(own->meaning.of[part] != state->meaning.of[part]) << part;
-	return own->flags & state->flags & COMPARES && own->meaning.tables == state->meaning.tables ? details[parts]
-												    : NULL;
+	for (unsigned part = has_same_tables ? WRITTEN_KEYS : WRITTEN_MODELS; !parts && part < WRITTEN_PARTS; part++) {
+		const uint64_t one = own->meaning.written[part], other = state->meaning.written[part];
+
+		if (one && other && one != other)
+			return written[part];
+	}
+	return details[parts];
 }
 
 static const char *find_detail(enum cluster_problem problem, const struct state *own, const struct state *state)

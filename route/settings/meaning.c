@@ -107,12 +107,65 @@ static uint64_t hash_table(const struct schema *schema, uint64_t hash)
 	return hash;
 }
 
+bool settings_section_is_own(struct slice section)
+{
+	static const char *const own[] = {"listen", "admin", "data_dir", "disk_reserve_bytes", "durability", "region",
+		"shards", "io", "log", "proxy", "alerts", "telemetry", "receipt_sinks", "cluster", NULL};
+
+	return slice_is_among(section, own);
+}
+
+/* The secrets of `schema` are left out; it may be null. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
+static uint64_t hash_written(const struct config_node *node, const struct schema *schema, bool has_order)
+{
+	uint64_t hash = 0;
+
+	if (node->kind == CONFIG_SCALAR)
+		return config_is_null(node) ? 1 : hash_string(node->text.data, 0);
+	for (const struct config_entry *entry = node->first; entry; entry = entry->next) {
+		const struct schema_field *field =
+			schema && entry->key ? schema_find(schema, entry->key->text) : nullptr;
+		const uint64_t value = hash_written(entry->value,
+			field        ? field->object
+			: entry->key ? nullptr
+				     : schema,
+			true);
+
+		if (!field || !field->secret)
+			hash += hash_string(
+				entry->key ? entry->key->text.data : "", value + (has_order && !entry->key ? hash : 0));
+	}
+	return hash;
+}
+
+static void hash_sections(const struct config_node *root, uint64_t written[static WRITTEN_PARTS])
+{
+	static const char *const of_models[] = {"providers", "models", "catalog", nullptr};
+
+	for (const struct config_entry *entry = root->first; entry; entry = entry->next) {
+		const struct slice name = entry->key->text;
+		const enum written_part part = slice_is_among(name, of_models)    ? WRITTEN_MODELS
+					       : slice_equal(name, SLICE("keys")) ? WRITTEN_KEYS
+										  : WRITTEN_OTHERS;
+		const bool is_empty =
+			entry->value->kind == CONFIG_SCALAR ? config_is_null(entry->value) : !entry->value->count;
+
+		/* The rows of the catalog count, and not where a node keeps them. */
+		if (!is_empty && !settings_section_is_own(name) && !slice_equal(name, SLICE("catalog")))
+			written[part] += hash_string(name.data,
+				hash_written(entry->value,
+					slice_equal(name, SLICE("providers")) ? &provider_schema : nullptr, false));
+	}
+}
+
 struct settings_meaning settings_meaning_make(const struct settings_load *load, const struct catalog_source *catalog)
 {
 	const struct settings *settings = load->settings;
 	struct config_report ignored; /* The rows were checked when their file was read. */
 	struct schema_walk walk = {.memory = load->scratch, .errors = &ignored, .warnings = &ignored};
 	struct settings_meaning meaning = {.estimates = settings_estimate(settings),
+		.written = {1, 1, 1},
 		.tables = hash_table(&provider_schema, hash_table(&model_schema, hash_table(&catalog_fact_schema, 0)))};
 
 	config_report_init(&ignored, load->scratch);
@@ -121,7 +174,11 @@ struct settings_meaning settings_meaning_make(const struct settings_load *load, 
 	for (unsigned i = 0; i < settings->model_count; i++)
 		meaning.of[MEANING_MODELS] += hash_model(settings->models[i]);
 	for (; catalog->name; catalog++)
-		for (const struct catalog_section *section = catalog->sections; section->providers; section++)
+		for (const struct catalog_section *section = catalog->sections; section->providers; section++) {
 			meaning.of[MEANING_PRICES] = hash_rows(section, &walk, meaning.of[MEANING_PRICES]);
+			for (const struct catalog_row *row = section->rows; row->node; row++)
+				meaning.written[WRITTEN_MODELS] += hash_written(row->node, nullptr, true);
+		}
+	hash_sections(load->root, meaning.written);
 	return meaning;
 }

@@ -51,7 +51,7 @@ static const struct schema_field cluster_fields[] = {
 	ROW_BOOL("shared_config", struct settings, cluster.shared_config, "false",
 		"[Shares](cluster.md#shared-configuration) the admin API's changes of the configuration."),
 	ROW_BOOL("compare_config", struct settings, cluster.compare_config, "true",
-		"Raises the alarm `config_differs` while the nodes' providers, models, prices or `reservations` differ."),
+		"Raises the alarm `config_differs` while the nodes' shared sections or prices differ."),
 	ROW_INT("max_nodes", struct settings, cluster.max_nodes, 1, 1024, "16",
 		"The most live members. A partitioned node computes its share of a rate limit from it."),
 	ROW_ENUM("budget_mode", struct settings, cluster.budget_mode, budget_modes, "strict",

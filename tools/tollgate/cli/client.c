@@ -97,8 +97,12 @@ static void complete_access(const char **url, const char **key)
 
 struct http_trust client_trust(const struct arguments *arguments)
 {
-	return (struct http_trust){
-		.ca = argument(arguments, "ca"), .insecure = argument(arguments, "insecure") != NULL};
+	const char *url = option_or_variable(arguments, "url", "TOLLGATE_URL");
+	const struct local_gateway *local = url ? nullptr : local_gateway(PROBE_TIMEOUT_S);
+
+	return (struct http_trust){.ca = argument(arguments, "ca"),
+		.insecure = argument(arguments, "insecure") != NULL,
+		.server_name = local && *local->server_name ? local->server_name : nullptr};
 }
 
 bool client_open(struct client *client, const struct arguments *arguments)

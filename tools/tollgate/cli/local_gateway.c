@@ -65,12 +65,15 @@ static int dial(char data_dir[static PATH_MAX], unsigned timeout_s)
 
 static bool read_answer(struct slice body, struct local_gateway *gateway)
 {
-	struct slice url = slice_cut(&body, '\0');
+	const struct slice url = slice_cut(&body, '\0'), key = slice_cut(&body, '\0');
 
-	if (!body.size || url.size >= sizeof(gateway->url) || body.size >= sizeof(gateway->master_key))
+	if (!key.size || url.size >= sizeof(gateway->url) || key.size >= sizeof(gateway->master_key) ||
+		body.size >= sizeof(gateway->server_name))
 		return false;
 	memcpy(gateway->url, url.data, url.size);
-	memcpy(gateway->master_key, body.data, body.size);
+	memcpy(gateway->master_key, key.data, key.size);
+	if (body.size)
+		memcpy(gateway->server_name, body.data, body.size);
 	return true;
 }
 

@@ -13,7 +13,8 @@
 
 struct local_gateway {
 	char url[80], master_key[256 + 1];
-	bool is_trusted; /* it runs as this user or as root, so it may be sent other keys too */
+	char server_name[264]; /* of its certificate; empty: the URL's address */
+	bool is_trusted;       /* it runs as this user or as root, so it may be sent other keys too */
 };
 
 /* False: none runs, or it does not answer in time. Prints nothing. */

@@ -203,7 +203,7 @@ static int resolve_origin(struct exchange *x)
 static int secure_origin(struct exchange *x, const struct http_trust *trust)
 {
 	const struct tls_client_options options = {.ca = trust->ca, .insecure = trust->insecure};
-	const char *name = x->question->server_name ? x->question->server_name : x->target.host;
+	const char *name = x->question->server_name ? x->question->server_name : trust->server_name ? trust->server_name : x->target.host;
 	char cause[HTTP_GET_WHY_BYTES - 128] = "TLS cannot be set up for this name";
 	int rc = tls_client_make(&x->issuers, &options, cause, sizeof(cause));
 

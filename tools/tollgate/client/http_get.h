@@ -11,6 +11,7 @@ struct http_proxy;
 struct http_trust {
 	const char *ca; /* a PEM file of issuers; NULL: the system's */
 	bool insecure;  /* anybody is trusted */
+	const char *server_name; /* that the certificate must have, unless the question has one; NULL: the host */
 };
 
 struct http_answer {

@@ -1,9 +1,15 @@
 /* `tollgate reload`: unlike SIGHUP, it waits for the result. */
+#include "core/json_write.h"
+#include "route/settings/load.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/terminal.h"
 
+#include <stdlib.h>
+
 enum { TIMEOUT_S = 300 }; /* each provider is asked for its models */
+constexpr size_t ESCAPED_BYTES = 6;
+constexpr size_t FRAME_BYTES = 256;
 
 static void print_effects(const struct client *client)
 {
@@ -27,11 +33,8 @@ static void warn_if_cut(const struct client *client, const char *name, const cha
 			(unsigned)(count - json_count(client->parser, list)), name);
 }
 
-static void print_result(const struct client *client, bool is_dry_run, const char *summary)
+static void print_changes(const struct client *client, bool is_dry_run)
 {
-	struct slice count = client_text(client, 0, "change_count");
-
-	client_print_warnings(client);
 	for (json_ref at = client_first(client, 0, "changes"); at != JSON_NONE; at = json_next(client->parser, at)) {
 		terminal_print(client_text(client, at, "change"), stdout);
 		terminal_print_line(" ", client_text(client, at, "path"), stdout);
@@ -39,6 +42,14 @@ static void print_result(const struct client *client, bool is_dry_run, const cha
 	if (client_first(client, 0, "effects") != JSON_NONE)
 		puts(is_dry_run ? "These values would change:" : "These values have changed:");
 	print_effects(client);
+}
+
+static void print_result(const struct client *client, bool is_dry_run, const char *summary)
+{
+	struct slice count = client_text(client, 0, "change_count");
+
+	client_print_warnings(client);
+	print_changes(client, is_dry_run);
 	warn_if_cut(client, "effects", "effect_count");
 	warn_if_cut(client, "warnings", "warning_count");
 	fputs(summary, stdout);
@@ -64,6 +75,98 @@ static bool publish(struct client *client, const struct arguments *arguments)
 		argument(arguments, "force") ? "/admin/config/publish?force=true" : "/admin/config/publish", body);
 }
 
+/* ---- a local file ---- */
+
+/* `version` has NULL data for a check. */
+static bool send_text(
+	struct client *client, const char *method, const char *path, struct slice text, struct slice version)
+{
+	const size_t bytes = FRAME_BYTES + ESCAPED_BYTES * (text.size + version.size);
+	struct text body = text_over(calloc(1, bytes), bytes - 1);
+	bool good;
+
+	if (!body.data)
+		return client_fail(client, "out of memory");
+	text_char(&body, '{');
+	json_put_text(&body, "text", text);
+	if (version.data)
+		json_put_text(&body, "version", version);
+	text_char(&body, '}');
+	good = client_ask(client, method, path, body.data);
+	free(body.data);
+	return good;
+}
+
+static void print_complaints(const struct client *client, const char *file, const char *list, const char *label)
+{
+	for (json_ref at = client_first(client, 0, list); at != JSON_NONE; at = json_next(client->parser, at)) {
+		fputs(file, stderr);
+		if (!client_has_text(client, at, "line", "0")) {
+			fputc(':', stderr);
+			terminal_print(client_text(client, at, "line"), stderr);
+		}
+		terminal_print_line(label, client_text(client, at, "message"), stderr);
+	}
+}
+
+/* Prints the errors, and in a dry run the plan. Returns whether the text is valid. */
+static bool check_text(struct client *client, const struct arguments *arguments, struct slice text)
+{
+	const char *file = argument(arguments, "file");
+	bool is_valid;
+
+	if (!send_text(client, "POST", "/admin/config/check", text, SLICE_NONE))
+		return false;
+	is_valid = client_has_text(client, 0, "ok", "true");
+	if (is_valid && !argument(arguments, "dry-run"))
+		return true;
+	if (client->json)
+		return client_show(client, 0) && is_valid;
+	print_complaints(client, file, "errors", ": ");
+	print_complaints(client, file, "warnings", ": warning: ");
+	if (!is_valid)
+		return client_fail(client, "the file has errors, so nothing was applied");
+	print_changes(client, true);
+	puts("Nothing was applied.");
+	return true;
+}
+
+/* The version is read first, so a change between the check and the write is refused. */
+static bool apply_text(struct client *client, const struct arguments *arguments, struct slice text)
+{
+	char version[FRAME_BYTES];
+
+	if (!client_get(client, "/admin/config"))
+		return false;
+	client_copy(client, 0, "version", version, sizeof(version));
+	if (!check_text(client, arguments, text))
+		return false;
+	if (argument(arguments, "dry-run"))
+		return true;
+	if (!send_text(client, "PUT", argument(arguments, "force") ? "/admin/config?force=true" : "/admin/config", text,
+		    slice_of_string(version)))
+		return false;
+	if (client->json)
+		return client_show(client, 0);
+	print_result(client, false, "Applied, with ");
+	return true;
+}
+
+static bool apply_file(struct client *client, const struct arguments *arguments)
+{
+	char *data = nullptr;
+	size_t size = 0;
+	const int rc = settings_read_file(argument(arguments, "file"), &data, &size);
+	const bool good =
+		rc < 0 ? client_fail(client, "%s cannot be read: %s", argument(arguments, "file"), strerror(-rc))
+		       : apply_text(client, arguments, slice_of(data, size));
+
+	free(data);
+	return good;
+}
+
+/* ---- the command ---- */
+
 static const char *summary_of(const struct arguments *arguments, bool is_ignored)
 {
 	if (argument(arguments, "dry-run"))
@@ -80,6 +183,8 @@ static bool reload(struct client *client, const struct arguments *arguments)
 	const char *path = argument(arguments, "force") ? "/admin/reload?force=true" : "/admin/reload";
 
 	client->timeout_s = TIMEOUT_S;
+	if (argument(arguments, "file"))
+		return apply_file(client, arguments);
 	if (!(argument(arguments, "publish")
 			    ? publish(client, arguments)
 			    : client_ask(client, "POST", is_dry_run ? "/admin/reload/check" : path, "{}")))
@@ -99,6 +204,7 @@ static bool reload(struct client *client, const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{.name = "dry-run", .help = "change nothing, and print what a reload would change"},
+	{"file", "FILE", .help = "replace the gateway's file with this one, and apply it", .excludes = "publish"},
 	{.name = "force", .help = "remove a provider, a model or a team even if it is in use"},
 	{.name = "publish", .help = "make the shared sections of this node's file the cluster's next version"},
 	{.name = "yes", .help = "publish even if that undoes changes made through the admin API", .needs = "publish"},

@@ -124,7 +124,7 @@ static struct slice keep(struct making *making, struct slice bytes)
 	return parts_join(bytes, SLICE(""), &making->basis->memory);
 }
 
-/* False: the file's sections count. */
+/* False: there is none. */
 static bool find_version(struct making *making)
 {
 	const struct stored_version *draft = making->request->draft;
@@ -213,7 +213,8 @@ static void resolve(struct making *making)
 	making->data_dir = request->data_dir ? request->data_dir : encrypted_data_dir(root);
 	making->basis->sections = hash_of(making->parts.shared_plain);
 	making->basis->shares = settings->cluster.shared_config;
-	if (making->basis->shares && find_version(making))
+	if (making->basis->shares && find_version(making) &&
+		shared_version_has_sections(&making->basis->stored.version))
 		use_version(making);
 	else if (!making->basis->errors.count)
 		use_secrets(making, settings->cluster.enabled && settings->cluster.join.count);

@@ -27,6 +27,17 @@ struct shared_version {
 	struct hash published; /* the `sections` of the file that was published last; zeros: none was */
 };
 
+/*
+ * The `api_changes` of a version that leaves all sections to the files. Release 0.7.0 passes it on unread, and serves
+ * the `text`, which therefore has the sections of the author's file.
+ */
+#define SHARED_PRICES_ONLY SLICE("\nprices only\n")
+
+static inline bool shared_version_has_sections(const struct shared_version *version)
+{
+	return version->stamp.id && !slice_equal(version->api_changes, SHARED_PRICES_ONLY);
+}
+
 struct stored_version {
 	struct shared_version version; /* A stamp of zeros: there is none, and the file's sections count. */
 	struct hash file_sections;     /* of this node's file, when a version last replaced them */

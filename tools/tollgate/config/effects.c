@@ -139,6 +139,29 @@ static void tell_changes(struct review *review)
 		tell_changed_tenants(review, kinds[i]);
 }
 
+bool effects_tell_carried(const struct in_force *in_force, struct effects_reader reader, struct config_memory *memory)
+{
+	static const enum tenant_kind kinds[] = {TENANT_WORKSPACE, TENANT_TEAM, TENANT_PROJECT};
+	struct review review = {
+		.reader = reader, .scratch = setting_scratch_make(memory), .on_difference = tell_change};
+	char path[PATH_BYTES];
+
+	for (size_t i = 0; i < countof(kinds) && !memory->failed; i++) {
+		const struct trie *all = &in_force->version.tenants->by_id[kinds[i]];
+
+		for (const struct trie_entry *at = trie_first(all); at; at = trie_after(all, at->name)) {
+			const struct tenant *tenant = at->value, *declared = tenant;
+
+			while (declared->original)
+				declared = declared->original;
+			snprintf(path, sizeof(path), "%ss.%s.", tenant_shapes[kinds[i]].name, tenant->id);
+			if (tenant->declared && tenant != declared)
+				compare_tenants(&review, path, declared, tenant);
+		}
+	}
+	return !memory->failed;
+}
+
 /* ---- retention that the file leaves out ---- */
 
 static void tell_kept(struct review *review, const char *path, struct setting, struct setting kept)

@@ -21,6 +21,9 @@ void effects_report(
 /* The same in the place of what the node serves now. */
 void effects_predict(struct node *node, const struct settings *next, struct effects_reader reader);
 
+/* Reports as changes the stored values that the file's workspaces, teams and projects omit. False: out of memory. */
+bool effects_tell_carried(const struct in_force *in_force, struct effects_reader reader, struct config_memory *memory);
+
 /* False: `next` would forget what was spent or disabled, and `why` has the line to write. */
 bool effects_allow(struct node *node, const struct settings *next, char *why, size_t why_bytes);
 

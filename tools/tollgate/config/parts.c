@@ -3,14 +3,12 @@
 
 #include "core/config_json.h"
 #include "core/text.h"
+#include "route/settings/meaning.h"
 #include "route/settings/small_file.h"
 
 bool parts_is_own(struct slice section, bool fixes_keys)
 {
-	static const char *const own[] = {"listen", "admin", "data_dir", "disk_reserve_bytes", "durability", "region",
-		"shards", "io", "log", "proxy", "alerts", "telemetry", "receipt_sinks", "cluster", NULL};
-
-	return slice_is_among(section, own) || (fixes_keys && slice_equal(section, SLICE("keys")));
+	return settings_section_is_own(section) || (fixes_keys && slice_equal(section, SLICE("keys")));
 }
 
 struct slice parts_join(struct slice own, struct slice shared, struct config_memory *memory)

@@ -1,12 +1,32 @@
 /* What the commands of its folder ask a gateway about itself. Only root and its own user get this far. */
+#include "core/kconfig.h"
 #include "core/text.h"
+#include "route/control/snapshot/snapshot.h"
+#include "route/control/snapshot/tls.h"
 #include "route/gateway/node.h"
+#include "tls/server.h"
 #include "tools/tollgate/config/served_file.h"
 #include "tools/tollgate/daemon/control.h"
 
 #include <stdlib.h>
 
-enum { ACCESS_BYTES = 512 };
+enum { ACCESS_BYTES = 1024 };
+
+/* The commands call an address, which an ordinary certificate does not name. */
+static void add_certificate_name(const struct node *node, struct text *answer)
+{
+	struct snapshot *snapshot = node_borrow_config(node);
+	const struct settings *settings = snapshot->settings;
+	const unsigned listener = settings->admin.has_address
+					  ? settings->listener_count
+					  : (unsigned)(admin_listener(settings) - settings->listeners);
+	const struct tls_server *server = CONFIG(TLS) ? snapshot_tls_server(snapshot->tls, listener) : nullptr;
+	const char *name = CONFIG(TLS) && server ? tls_server_name(server) : nullptr;
+
+	if (name)
+		text_append(answer, slice_of("", 1), *name == '*' ? "tollgate" : "", name + (*name == '*'));
+	snapshot_give(&snapshot);
+}
 
 void describe_access(struct control *control, struct control_request *request)
 {
@@ -17,6 +37,7 @@ void describe_access(struct control *control, struct control_request *request)
 	text_string(&answer, control->admin_url);
 	text_char(&answer, '\0');
 	text_string(&answer, settings->admin.master_key);
+	add_certificate_name(control->node, &answer);
 	channel_send(request->channel, MESSAGE_OK, text_slice(&answer), -1);
 	explicit_bzero(memory, sizeof(memory));
 }

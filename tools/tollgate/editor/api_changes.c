@@ -28,7 +28,7 @@ static struct settings_outline outline_of(struct edit *edit, struct slice text)
 
 static struct slice served_text(struct edit *edit)
 {
-	if (edit->basis->stored.version.stamp.id)
+	if (shared_version_has_sections(&edit->basis->stored.version))
 		return edit->basis->stored.version.text;
 	return basis_reveal(shared_part(edit, edit->basis->file), edit->editor->data_dir, &edit->memory);
 }
@@ -38,7 +38,7 @@ static struct comparison begin(struct edit *edit)
 	const struct shared_version *served = &edit->basis->stored.version;
 	struct comparison comparison = {edit, .list = edit_text(edit, LIST_BYTES)};
 
-	text_add(&comparison.list, served->stamp.id ? served->api_changes : API_CHANGES_NONE);
+	text_add(&comparison.list, shared_version_has_sections(served) ? served->api_changes : API_CHANGES_NONE);
 	return comparison;
 }
 

@@ -32,8 +32,10 @@ struct edit {
 	bool needs_restart;               /* the text that edit_accepts() has seen */
 	bool stops_sharing;               /* likewise */
 	bool publishes_file;              /* The next version is the host's file as it is now. */
+	bool changes_prices;              /* The next version differs in nothing else. */
 	struct config_memory memory;
 	struct config_report errors, warnings;
+	struct text effects;  /* of a check: the items of a JSON list */
 	struct shifts shifts; /* caused by restoring secrets in the posted text */
 	struct json_parser *body;
 	struct config_file file;

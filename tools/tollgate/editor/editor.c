@@ -165,12 +165,27 @@ static void check_certificates(struct edit *edit, const struct settings *setting
 		snapshot_tls_free(tls);
 }
 
+/* Effects that do not fit are left out. */
+static void print_effect(void *context, const char *path, struct slice before, struct slice after)
+{
+	struct text *list = &((struct edit *)context)->effects, json = *list;
+
+	json_put_object(&json, NULL);
+	json_put_string(&json, "path", path);
+	json_put_text(&json, "before", before);
+	json_put_text(&json, "after", after);
+	text_char(&json, '}');
+	if (!json.full)
+		*list = json;
+}
+
 static void check_effects(struct edit *edit, const struct settings *settings)
 {
 	char why[CONFIG_COMPLAINT_BYTES];
 
 	if (effects_allow(edit->editor->node, settings, why, sizeof(why)))
-		effects_predict(edit->editor->node, settings, (struct effects_reader){NULL, on_general_warning, edit});
+		effects_predict(
+			edit->editor->node, settings, (struct effects_reader){print_effect, on_general_warning, edit});
 	else
 		on_error(edit, 0, 0, why);
 }
@@ -207,17 +222,18 @@ static void check(struct edit *edit)
 
 	if (!edit_read_body(edit, (const char *const[]){"text", NULL}) || !edit_requires(edit, "text"))
 		return;
+	edit->effects = edit_text(edit, CHANGES_BYTES);
 	text = posted_text(edit);
 	if (text.data)
 		review(edit, text, &changes);
 	diff = edit_diff(edit, text);
 	bytes = diff.size + (size_t)(edit->errors.count + edit->warnings.count) * CONFIG_COMPLAINT_BYTES;
-	json = edit_text(edit, FRAME_BYTES + changes.size + ESCAPED_BYTES * bytes);
+	json = edit_text(edit, FRAME_BYTES + changes.size + edit->effects.size + ESCAPED_BYTES * bytes);
 	text_string(&json, edit->errors.count ? "{\"ok\":false,\"errors\":[" : "{\"ok\":true,\"errors\":[");
 	config_report_tell(&edit->errors, print_complaint, &json);
 	text_literal(&json, "],\"warnings\":[");
 	config_report_tell(&edit->warnings, print_complaint, &json);
-	text_append(&json, "],\"changes\":[", text_slice(&changes), "]");
+	text_append(&json, "],\"changes\":[", text_slice(&changes), "],\"effects\":[", text_slice(&edit->effects), "]");
 	json_put_text(&json, "diff", diff);
 	text_literal(&json, "}\n");
 	edit_answer(edit, &json);

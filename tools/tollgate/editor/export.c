@@ -3,6 +3,7 @@
 
 #include "core/json_write.h"
 #include "store/receipt_block.h"
+#include "tools/tollgate/config/effects.h"
 #include "tools/tollgate/config/encrypted.h"
 #include "tools/tollgate/config/in_force.h"
 #include "tools/tollgate/config/setting.h"
@@ -17,6 +18,7 @@ struct export_job {
 	struct setting_scratch scratch;
 	const struct tenant *tenant;
 	bool begins_item; /* the next line gets the dash of a list's item */
+	bool has_carried;
 };
 
 /* ---- values ---- */
@@ -192,6 +194,20 @@ static void write_section(struct export_job *job, const struct in_force *in_forc
 		text_char(&job->yaml, '\n');
 }
 
+/* A second entry with the same id would make the file invalid, so these are comments. */
+static void write_carried(void *context, const char *path, struct slice, struct slice value)
+{
+	struct export_job *job = context;
+
+	if (!job->has_carried)
+		text_literal(&job->yaml,
+			"# The file omits these stored values, which are in force. Add them to its entries:\n");
+	job->has_carried = true;
+	text_append(&job->yaml, "#   ", path, ": ");
+	write_json(&job->yaml, value, true);
+	text_char(&job->yaml, '\n');
+}
+
 /* ---- the response ---- */
 
 static void add_warning(void *json, const char *line)
@@ -204,6 +220,9 @@ static bool write_all(struct export_job *job, const struct in_force *in_force, b
 {
 	write_section(job, in_force, TENANT_WORKSPACE);
 	write_section(job, in_force, TENANT_TEAM);
+	job->has_carried = false;
+	if (!effects_tell_carried(in_force, (struct effects_reader){write_carried, nullptr, job}, job->scratch.memory))
+		return false;
 	text_char(&job->warnings, '[');
 	if (!wants_variables)
 		in_force_warn_of_tokens(in_force, NULL, add_warning, &job->warnings);

@@ -3,6 +3,7 @@
  * former goes to the file. A change of the latter, or of the prices, becomes a new shared version: as with the file,
  * that is first made current and then stored. Only then do the other nodes hear of it, and apply it in the same way.
  *
+ * - Until a section is changed or published, a change of the prices leaves all sections to each node's file.
  * - The `version` of GET /admin/config covers only the shared sections, so it is the same at every node, as are the ids
  *   in the history and the placeholders of shared secrets. At a node without a file, `keys` is one of its own sections.
  * - Shared sections lose their comments and layout if the file is JSON, has an indented top level, or uses one anchor
@@ -71,7 +72,7 @@ void shared_open(struct edit *edit)
 	file->host_text = file->text;
 	file->own_read_only = file->read_only;
 	file->read_only = NULL;
-	if (version->stamp.id)
+	if (shared_version_has_sections(version))
 		file->text = parts_join(file->parts.own, version->text, &edit->memory);
 	if (version->salt.size == SECRETS_SALT_BYTES)
 		edit->salt = (const uint8_t *)version->salt.data;
@@ -83,7 +84,7 @@ static void offer(struct edit *edit)
 {
 	const struct settings *settings = node_settings(edit->editor->node);
 	struct config_basis *basis = basis_of(settings);
-	const struct config_offer offer = {.served = basis->stored.version.stamp,
+	struct config_offer offer = {.served = basis->stored.version.stamp,
 		.meaning = *settings_meaning(settings),
 		.shares = basis->shares,
 		.compares = settings->cluster.compare_config,
@@ -94,6 +95,8 @@ static void offer(struct edit *edit)
 		.secrets = basis->secrets,
 		.wanted = basis->wanted};
 
+	if (!edit->editor->config->source.path) /* Its keys are its own. */
+		offer.meaning.written[WRITTEN_KEYS] = 0;
 	if (CONFIG(CLUSTER) && exchange_of(edit->editor) && !edit->memory.failed)
 		basis->offered = config_exchange_offer(exchange_of(edit->editor), &offer);
 }
@@ -107,7 +110,7 @@ static struct settings *load(struct edit *edit, const struct stored_version *sto
 	*config->first_error = '\0';
 	config->source.last_read = edit->publishes_file ? edit->file.host_text : edit->basis->file;
 	config->source.shared_draft = stored;
-	config->source.shared_draft_is_input = edit->job != NULL;
+	config->source.shared_draft_is_input = edit->job && !edit->changes_prices;
 	config->source.lister->price_update = prices;
 	settings = run_config_load_draft(config, edit->job, SLICE_NONE, (struct shifts){0});
 	config->source.last_read = SLICE_NONE;
@@ -150,7 +153,9 @@ static void add_to_history(struct edit *edit, const struct shared_version *versi
 	const struct shared_version of_file = {.text = file_sections};
 	int rc = edit_sync_folder(edit->editor->data_dir);
 
-	if (rc == 0 && !edit->basis->stored.version.stamp.id && file_sections.size)
+	if (rc == 0 && !shared_version_has_sections(version))
+		return;
+	if (rc == 0 && !shared_version_has_sections(&edit->basis->stored.version) && file_sections.size)
 		rc = history_add_shared(edit, &of_file);
 	if (rc == 0)
 		rc = history_add_shared(edit, version);
@@ -305,6 +310,8 @@ static void publish(struct edit *edit, struct slice text, struct slice prices)
 	rand_system(&next.stamp.id, sizeof(next.stamp.id));
 	next.stamp.id |= 1;
 	next.api_changes = edit->publishes_file ? API_CHANGES_NONE : api_changes_with(edit, next.text);
+	if (edit->changes_prices && !shared_version_has_sections(served))
+		next.api_changes = SHARED_PRICES_ONLY;
 	next.published = edit->publishes_file ? hash_of(edit->file.parts.shared_plain) : served->published;
 	rc = adopt(edit, &next, false);
 	if (rc == 0 && edit->publishes_file)
@@ -325,7 +332,9 @@ void shared_change_prices(struct edit *edit, struct slice prices)
 {
 	const struct shared_version *served = &edit->basis->stored.version;
 
-	publish(edit, served->stamp.id ? served->text : shared_part(edit, edit->basis->file), prices);
+	edit->changes_prices = true;
+	publish(edit, shared_version_has_sections(served) ? served->text : shared_part(edit, edit->basis->file),
+		prices);
 }
 
 /* `version` does not cover a node's own sections, so a text may be another node's, or older than the host's edit. */
@@ -347,7 +356,7 @@ static void change_own(struct edit *edit, struct slice text, const struct config
 			"The file was edited on the host. Reload, and repeat the change.");
 	} else {
 		file->text = file->host_text;
-		config_file_replace(edit, edit->basis->stored.version.stamp.id
+		config_file_replace(edit, shared_version_has_sections(&edit->basis->stored.version)
 						  ? parts_join(parts->own, file->parts.shared, &edit->memory)
 						  : text);
 	}

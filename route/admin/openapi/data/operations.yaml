@@ -3,7 +3,7 @@ Operations:
   operations:
     GET /healthz: { id: getHealth, summary: Tell that the process lives, answer: { status: =ok } }
     GET /readyz: { id: getReadiness, summary: Tell whether calls are served, answer: Readiness, error: Readiness | Error }
-    GET /metrics: { id: getMetrics, summary: "Prometheus metrics; send telemetry.metrics_token if it is set, or else an admin key unless the listener is on loopback", media: [text/plain] }
+    GET /metrics: { id: getMetrics, summary: "Prometheus metrics; send telemetry.metrics_token if it is set, or else an admin key", media: [text/plain] }
     GET /openapi.json: { id: getOpenapi, summary: This description, answer: { openapi: string, paths: object, $others: any } }
     GET /ui: { id: getDashboard, summary: The dashboard, media: [text/html] }
     GET /ui/{id}: { id: getDashboardFile, summary: A page or a file of the dashboard, media: [text/*, image/*] }
@@ -256,7 +256,7 @@ Configuration:
       id: checkConfig
       summary: Check a text and compare it with the file
       body: { text: string }
-      answer: { ok: boolean, errors: [Complaint], warnings: [Complaint], changes: [Change], diff: string }
+      answer: { ok: boolean, errors: [Complaint], warnings: [Complaint], changes: [Change], effects: [Effect], diff: string }
     POST /admin/config/test:
       id: testProvider
       summary: Ask a provider for its models, as it would be after some changes

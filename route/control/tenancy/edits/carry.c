@@ -45,19 +45,10 @@ struct tenant *carry_find(const struct trie by_id[static TENANT_KINDS], struct s
 	return NULL;
 }
 
-struct slice carry_epoch_row(char memory[static RECORD_ID_BYTES_MAX], struct slice row)
-{
-	struct text name = text_over(memory, RECORD_ID_BYTES_MAX);
-
-	text_char(&name, HISTORY_EPOCH);
-	text_add(&name, slice_after(row, 1));
-	return text_slice(&name);
-}
-
 /* ---- copying fields by their table ---- */
 
 struct copying {
-	struct slice written, earlier;
+	struct slice written, dropped;
 	struct text path;
 	struct config_memory *memory;
 };
@@ -139,7 +130,7 @@ static void copy_members(struct copying *copying, const struct schema *schema, c
 		if (written_has(copying->written, text_slice(&copying->path))) {
 			if (!size && written_item_name(field))
 				copy_items(copying, field, from, to);
-		} else if (carries && !written_has(copying->earlier, text_slice(&copying->path))) {
+		} else if (carries && !written_has(copying->dropped, text_slice(&copying->path))) {
 			text_char(&copying->path, '.');
 			if (written_has_members(field))
 				copy_members(copying, field->object, from + field->offset, to + field->offset, true);
@@ -216,8 +207,8 @@ struct tenant *carry_apply(const struct tenant_tables *tables, struct tenant *te
 	struct tenant *copy;
 
 	if (row)
-		copying.earlier = history_get(tables, carry_row(name, tenant->kind, tenant->id));
-	if (!row || !history_has_begun(tables) || written_has(copying.earlier, SLICE(CARRY_NOTHING)))
+		copying.dropped = history_get(tables, carry_row(name, tenant->kind, tenant->id));
+	if (!row || !history_has_begun(tables) || written_has(copying.dropped, SLICE(CARRY_NOTHING)))
 		return tenant_borrow(tenant);
 	copy = tenant_of_declared(tenant->kind, &tenant->item);
 	if (!copy)
@@ -269,69 +260,57 @@ struct tenant *carry_from_body(const struct settings *file, struct tenant *row)
 
 /* ---- the history ---- */
 
-bool carry_add_paths(struct tenancy *tenancy, struct slice row, struct slice paths)
+bool carry_set_dropped(struct tenancy *tenancy, struct slice row, struct slice paths, struct slice except)
 {
-	const struct slice earlier = history_get(&tenancy->tables, row);
-	struct text all;
+	const struct slice first = SLICE(CARRY_FIXED "\n");
+	struct text value = text_over(malloc(first.size + paths.size + 1), first.size + paths.size + 1);
 	bool good;
 
-	if (slice_equal(earlier, paths))
-		return true;
-	all = text_over(malloc(earlier.size + paths.size + 1), earlier.size + paths.size + 1);
-	if (!all.data)
+	if (!value.data)
 		return false;
-	text_add(&all, earlier);
-	written_add_others(&all, paths, earlier);
-	good = history_set(tenancy, row, text_slice(&all));
-	free(all.data);
+	text_add(&value, first);
+	written_add_others(&value, paths, except);
+	good = history_set(tenancy, row, value.size > first.size ? text_slice(&value) : SLICE_NONE);
+	free(value.data);
 	return good;
 }
 
-/* Whether these are still the paths of the file with which this node learned of a later epoch. */
-static bool is_doubtful(const struct tenancy *tenancy, struct slice row, struct slice written)
+static bool update_row(struct tenancy *tenancy, const struct tenant_index *index, const struct trie_entry *row)
 {
-	char memory[RECORD_ID_BYTES_MAX];
-	struct slice paths = history_get(&tenancy->tables, carry_epoch_row(memory, row));
+	const struct slice written = carry_written(carry_find(index->by_id, row->name));
+	const struct slice paths = slice_of_string(row->value);
 
-	if (!tenancy->replicator || !paths.data)
-		return false;
-	slice_cut(&paths, '\n');
-	return slice_equal(paths, written);
-}
-
-static bool remember_declared(struct tenancy *tenancy, const struct tenant *tenant)
-{
-	char memory[RECORD_ID_BYTES_MAX];
-	const struct slice row = carry_row(memory, tenant->kind, tenant->id);
-
-	if (!carry_written(tenant).data || !carry_find(tenancy->tables.of, row))
-		return true;
-	if (!history_has_begun(&tenancy->tables))
-		return carry_add_paths(tenancy, row, SLICE(CARRY_NOTHING "\n"));
-	return is_doubtful(tenancy, row, carry_written(tenant)) || carry_add_paths(tenancy, row, carry_written(tenant));
+	if (!written.data || written_has(paths, SLICE(CARRY_ENDED)))
+		return history_set(tenancy, row->name, tenancy->replicator ? SLICE(CARRY_ENDED "\n") : SLICE_NONE);
+	return written_has(paths, SLICE(CARRY_FIXED)) || carry_set_dropped(tenancy, row->name, paths, written);
 }
 
 bool carry_remember(struct tenancy *tenancy, const struct settings *file, const struct tenant_index *index)
 {
 	const struct slice prefix = slice_of(&(char){HISTORY_CARRY}, 1);
-	const struct slice ended = tenancy->replicator ? SLICE(CARRY_ENDED "\n") : SLICE_NONE;
 	struct trie before = trie_share(&tenancy->tables.history);
-	bool good = true;
+	bool good = true, carries = false;
 
 	for (const struct trie_entry *at = history_next(&before, prefix, prefix); good && at;
-		at = history_next(&before, prefix, at->name))
-		good = carry_written(carry_find(index->by_id, at->name)).data || history_set(tenancy, at->name, ended);
-	trie_fini(&before);
-	for (unsigned i = 0; i < CARRIERS; i++) {
-		const enum tenant_kind kind = carriers[i].kind;
-
-		for (unsigned k = 0; good && k < tenant_count_of(file, kind); k++) {
-			const char *id = tenant_id_of(&tenant_shapes[kind], tenant_item_of(file, kind, k));
-
-			good = remember_declared(tenancy, trie_get(&index->by_id[kind], slice_of_string(id)));
-		}
+		at = history_next(&before, prefix, at->name)) {
+		good = update_row(tenancy, index, at);
+		carries = true;
 	}
-	if (tenancy->objects && history_next(&tenancy->tables.history, prefix, prefix))
+	trie_fini(&before);
+	for (unsigned i = 0; i < CARRIERS; i++)
+		for (unsigned k = 0; good && k < tenant_count_of(file, carriers[i].kind); k++) {
+			const enum tenant_kind kind = carriers[i].kind;
+			char memory[RECORD_ID_BYTES_MAX];
+			const struct slice row = carry_row(
+				memory, kind, tenant_id_of(&tenant_shapes[kind], tenant_item_of(file, kind, k)));
+
+			if (!carry_written(carry_find(index->by_id, row)).data || !carry_find(tenancy->tables.of, row))
+				continue;
+			carries = true;
+			good = history_has_begun(&tenancy->tables) ||
+			       carry_set_dropped(tenancy, row, SLICE(CARRY_NOTHING), SLICE(""));
+		}
+	if (tenancy->objects && carries)
 		atomic_store(&tenancy->objects->carry_unshared, true);
 	return good;
 }

@@ -1,5 +1,6 @@
 #include "route/control/tenancy/edits/edit_check.h"
 
+#include "core/version.h"
 #include "route/control/tenancy/edits/carry.h"
 #include "route/control/tenancy/edits/marks.h"
 
@@ -210,11 +211,22 @@ static const struct tenant *stored_twin(const struct check *check, const struct 
 	return mark->tenant ? trie_get(&check->stored->of[mark->tenant->kind], mark->name) : NULL;
 }
 
-/* Something was renamed if it is new, and has the mark of something that leaves the file with the same edit. */
+/* Whether two "PROJECT/SLUG" have a part in common. */
+static bool are_related(struct slice one, struct slice other)
+{
+	return slice_equal(slice_cut(&one, '/'), slice_cut(&other, '/')) || slice_equal(one, other);
+}
+
+/*
+ * Something was renamed if it is new, and has the mark of something that leaves the file with the same edit. Another
+ * release may hash an endpoint's settings differently, so across an upgrade only its project and its slug tell.
+ */
 static bool check_shared_mark(struct check *check, const struct mark *mark, struct slice row)
 {
 	const struct trie *history = &check->stored->history;
-	const struct slice prefix = slice_of(row.data, row.size - MARK_HASH_DIGITS);
+	const bool by_name = mark->kind == MARK_ENDPOINT && !slice_equal(history_get(check->stored, HISTORY_RELEASE),
+								    slice_of_string(tollgate_version));
+	const struct slice prefix = slice_of(row.data, row.size - (by_name ? 2 : 1) * MARK_HASH_DIGITS);
 	char memory[RECORD_ID_BYTES_MAX];
 
 	if (trie_find(history, name_row(memory, mark->kind, mark->name)) || stored_twin(check, mark))
@@ -223,7 +235,8 @@ static bool check_shared_mark(struct check *check, const struct mark *mark, stru
 		at = history_next(history, prefix, at->name)) {
 		const struct earlier earlier = read_earlier(slice_of_string(at->value));
 
-		if (!trie_find(&check->names, name_row(memory, mark->kind, earlier.name)) &&
+		if ((!by_name || are_related(earlier.name, mark->name)) &&
+			!trie_find(&check->names, name_row(memory, mark->kind, earlier.name)) &&
 			!check_new_name(check, mark, earlier))
 			return false;
 	}

@@ -1,5 +1,6 @@
 #include "route/control/tenancy/edits/history.h"
 
+#include "core/version.h"
 #include "route/control/tenancy/edits/carry.h"
 #include "route/control/tenancy/edits/marks.h"
 #include "route/control/tenancy/internal.h"
@@ -118,5 +119,6 @@ bool history_remember(struct tenancy *tenancy, const struct settings *file, cons
 		if (!remember_issuer(tenancy, &callers->issuers[i]))
 			return false;
 	return carry_remember(tenancy, file, index) && remember_marks(tenancy, file, index) &&
+	       history_set(tenancy, HISTORY_RELEASE, slice_of_string(tollgate_version)) &&
 	       history_set(tenancy, HISTORY_BEGUN, SLICE(""));
 }

@@ -2,13 +2,14 @@
  * What a node remembers of its earlier files, so that a restart judges an edit as a reload does. It is the trie
  * `history` of the tables, and the store has the same rows in RECORDS_DECLARED. Names and values are texts:
  *
- *   'c', kind, id      the paths that the file has written for a declared tenant: carry.h
- *   'e', kind, id      in a cluster, the epoch of those paths, "\n", and the paths of a doubtful file: shared_carry.h
+ *   'c', kind, id      the stored fields that an earlier release has dropped from a declared tenant: carry.h
+ *   'e', kind, id      unused, but an earlier release may have left it
  *   'i', URL's hash    an issuer's last user_prefix
  *   'p', prefix's hash the URL of the last issuer with that prefix
  *   'm', mark, name    "WORKSPACE\nNAME" of what had a mark in the last file: marks.h
  *   's', mark          the same for a key's secret or certificate, also after it has left the file
  *   'u', URL's hash    an issuer's last user_claim, after "+" if its user_prefix was written, or else "-"
+ *   'v'                the release that made the marks
  *   '~'                empty; a store without it comes from a release that kept no history
  */
 #ifndef ROUTE_CONTROL_TENANCY_EDITS_HISTORY_H
@@ -21,7 +22,6 @@ struct tenant_index;
 
 enum history_row {
 	HISTORY_CARRY = 'c',
-	HISTORY_EPOCH = 'e',
 	HISTORY_PREFIX_OF_ISSUER = 'i',
 	HISTORY_MARK = 'm',
 	HISTORY_ISSUER_OF_PREFIX = 'p',
@@ -29,6 +29,7 @@ enum history_row {
 	HISTORY_CLAIM_OF_ISSUER = 'u',
 };
 
+#define HISTORY_RELEASE SLICE("v")
 #define HISTORY_BEGUN SLICE("~") /* It sorts last, so it is stored after the first file's rows. */
 
 /* NULL data: there is no such row. */

@@ -1,5 +1,6 @@
 // An edit of the file loosens nothing that it does not name: declaring, renaming and moving, at a reload and a restart.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { admin } from "../support/admin.mjs";
 import { fetchWhole, send } from "../support/client.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
@@ -15,7 +16,7 @@ import {
   linesOf,
   withEdits,
 } from "../support/edit_world.mjs";
-import { chat, until } from "../support/harness.mjs";
+import { MASTER_KEY, chat, run, until } from "../support/harness.mjs";
 import { startProvider } from "../support/scripted_provider.mjs";
 
 const APP = { name: "app", secret: "app-secret" },
@@ -42,7 +43,7 @@ async function refusal(edit, pattern) {
 
 // Each of these runs once with reloads, and once with restarts.
 const cases = {
-  "a declared workspace keeps its stored budget and guardrail until the file names them": [
+  "a declared workspace keeps its stored budget and guardrail wherever the file omits them": [
     { keys: [APP] },
     async (world, apply) => {
       const declare = (more) =>
@@ -59,13 +60,17 @@ const cases = {
         assert.deepEqual(await outcomes(), stopped, JSON.stringify(more));
       }
       assert.equal((await admin(world, "PATCH", "/admin/workspaces/default", { budget: null })).status, 409);
-      for (const more of [{ budget: { monthly_usd: 9 } }, {}]) {
-        await applies(declare(more));
-        assert.deepEqual(await outcomes(), [stopped[0], "served"], JSON.stringify(more));
+      for (const budget of [{ monthly_usd: 9 }, null]) {
+        await applies(declare({ budget }));
+        assert.deepEqual(await outcomes(), [stopped[0], "served"], JSON.stringify(budget));
+        await applies(declare());
+        assert.deepEqual(await outcomes(), stopped, "the edit was reverted");
       }
-      assert.equal(await budgetAt(world, "/workspaces/default"), null);
-      await applies(declare({ guardrails: null }));
+      assert.equal(await budgetAt(world, "/workspaces/default"), 1);
+      assert.match((await api(world, "GET", "/export")).text, /^# +workspaces.default.budget.monthly_usd: 1$/m);
+      await applies(declare({ budget: null, guardrails: null }));
       assert.deepEqual(await outcomes(), ["served", "served"]);
+      assert.doesNotMatch((await api(world, "GET", "/export")).text, /monthly_usd/);
       await applies(apply({ keys: [APP] }));
       await applies(declare());
       assert.deepEqual(await outcomes(), stopped, "it was stored again in between");
@@ -315,31 +320,6 @@ async function missDeclaration(build, returnsWithOldFile) {
   const options = { nodes: 3, config: (node) => fileOf(node, provider.url, sections) };
   await withCluster(build, options, async (cluster) => {
     const [first, , third] = cluster.nodes;
-    // A node tells all its removed fields at once, so one that only it knows shows when the others have heard it.
-    let probes = 0;
-    const hasToldOthers = async (node) => {
-      const id = `probe-${probes++}`,
-        kept = sections,
-        others = cluster.running().filter((other) => other !== node);
-      const declare = async (nodes, more) => {
-        sections = { ...kept, teams: [...(kept.teams ?? []), { id, ...more }] };
-        for (const each of nodes) await each.reload();
-      };
-      const othersHave = async (amount) => {
-        for (const other of others)
-          await until(
-            async () => (await admin(other, "GET", `/admin/teams/${id}`)).json.budget?.monthly_usd === amount,
-            `${other.name} has ${amount} in ${id}`,
-          );
-      };
-      await api(node, "POST", "/teams", { id, budget: ONE_CALL });
-      await othersHave(1);
-      await declare(others);
-      await declare([node], { budget: ONE_CALL });
-      await declare([node]);
-      await othersHave(null);
-      sections = kept;
-    };
     const allHave = async (amount) => {
       await cluster.converged();
       for (const node of cluster.running())
@@ -349,7 +329,6 @@ async function missDeclaration(build, returnsWithOldFile) {
     const edit = async (next, amount) => {
       sections = next;
       for (const node of cluster.running()) await node.reload();
-      for (const node of cluster.running()) await hasToldOthers(node);
       await allHave(amount);
     };
     for (const kind of kinds)
@@ -364,7 +343,7 @@ async function missDeclaration(build, returnsWithOldFile) {
       "all nodes have the rows",
     );
     await edit(written, 9);
-    if (!returnsWithOldFile) await edit(declared(), null);
+    if (!returnsWithOldFile) await edit(declared(), 7);
     await third.stop();
     await edit({}, 7);
     await edit(declared(), 7);
@@ -377,7 +356,7 @@ async function missDeclaration(build, returnsWithOldFile) {
     await cluster.joined();
     await edit(declared(), 7);
     await edit(written, 9);
-    await edit(declared(), null);
+    await edit(declared(), 7);
   }).finally(() => provider.close());
 }
 
@@ -400,6 +379,29 @@ const tests = {
       world.write(sections);
       for (const why of [errors[0]?.message, (await admin(world, "POST", "/admin/reload/check")).json.error?.message])
         assert.match(`${why}`, /would get a new id/);
+    }),
+
+  "reload --file shows a local file's errors and its plan, and applies it": ({ build }) =>
+    withEdits(build, { keys: [APP] }, async (world) => {
+      const local = `${world.folder}/from-git.yaml`,
+        before = fs.readFileSync(world.file, "utf8");
+      const send = (teams, ...more) => {
+        fs.writeFileSync(local, fileOf(world, world.provider.url, { keys: [APP], teams }));
+        const words = ["reload", "--url", world.base, "--admin-key", MASTER_KEY, "--file", local, ...more];
+        return run(`${build}/tollgate`, words);
+      };
+      await api(world, "POST", "/teams", { id: "t", budget: ONE_CALL });
+      for (const more of [[], ["--dry-run"]]) {
+        const { code, stderr } = await send([{ id: "t", budgit: null }], ...more);
+        assert.deepEqual([code, /from-git.yaml:\d+: .*budgit/.test(stderr)], [1, true], stderr);
+      }
+      const teams = [{ id: "t", budget: null }],
+        plan = await send(teams, "--dry-run");
+      assert.match(plan.stdout, /added teams.t\n.*\n +teams.t.budget.monthly_usd: 1 -> null\nNothing was applied/);
+      assert.deepEqual([plan.code, fs.readFileSync(world.file, "utf8")], [0, before]);
+      assert.match((await send(teams)).stdout, /Applied, with 1 change/);
+      assert.equal(fs.readFileSync(world.file, "utf8"), fs.readFileSync(local, "utf8"));
+      assert.equal(await budgetAt(world, "/teams/t"), null);
     }),
 
   "a webhook that carries over still cannot reach a private address": ({ build }) =>
@@ -439,7 +441,8 @@ const tests = {
       };
       await api(cluster.nodes[0], "POST", "/teams", { id: "t", ...stored });
       await edit([{ id: "t", budget: { daily_usd: 6 } }], "6 7");
-      await edit([{ id: "t" }], "null 7");
+      await edit([{ id: "t" }], "5 7");
+      await edit([{ id: "t", budget: { daily_usd: null } }], "null 7");
       await join("null 7");
       await edit([], "5 7");
       await edit([{ id: "t" }], "5 7");

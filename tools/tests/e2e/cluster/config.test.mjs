@@ -29,8 +29,8 @@ shards: 1
 log: { level: info, format: json }
 models:
 ${node.options.models ?? "  - { id: first, provider: mock, upstream_model: mock, price: { input: 1, output: 2 } }"}
-keys: [{ name: demo, secret: ${KEY} }]
-`;
+keys: [{ name: demo, secret: ${node.options.secret ?? KEY} }]
+${node.options.more ?? ""}`;
 
 const shown = async (node) => (await node.admin("GET", "/admin/config")).json;
 const patch = async (node, changes, version) =>
@@ -405,6 +405,43 @@ async function addEncryptedSecret(node) {
 }
 
 const apart = {
+  "config_differs names a node that has other keys or teams, and not one that has another order": ({ build }) =>
+    withCluster(build, { config: file, nodes: 2 }, async ({ nodes: [n1, n2] }) => {
+      const ends = async (words) =>
+        until(async () => ((await problem(n1, "config_differs"))?.message ?? "none").endsWith(words), words);
+      const reload = (node, options) => Object.assign(node.options, options) && node.reload();
+      await reload(n2, { secret: `other-${KEY}` });
+      await ends("The keys differ.");
+      await reload(n2, { secret: KEY, more: "teams: [{ id: a }, { id: b, budget: { daily_usd: 1 } }]\n" });
+      await ends("identity or routing.");
+      await reload(n1, { more: "teams: [{ budget: { daily_usd: 1 }, id: b }, { id: a }] # the same\n" });
+      await ends("none");
+    }),
+
+  "a price update leaves the other sections to the files, until one is changed": ({ build }) =>
+    withCluster(
+      build,
+      { config: file, nodes: [0, 1].map(() => ({ cluster: { shared_config: true } })) },
+      async (cluster) => {
+        const { nodes } = cluster,
+          [n1, n2] = nodes;
+        assert.equal((await n1.admin("PUT", "/admin/catalog", { text: PRICES })).status, 200);
+        await until(() => storedPrices(n2) === PRICES, "the prices");
+        for (const node of nodes) node.options.secret = `other-${KEY}`;
+        await n1.reload();
+        await n2.stop();
+        await n2.start();
+        await cluster.joined();
+        for (const node of nodes) {
+          assert.equal(await serves(node, "first"), false, `${node.name} serves a key that has left its file`);
+          assert.equal(await problem(node, "config_edit_ignored"), undefined);
+        }
+        await changed(n2, [addModel("second")]);
+        assert.match((await shown(n1)).text, /second/);
+        assert.deepEqual(nodes.map(storedPrices), [PRICES, PRICES]);
+      },
+    ),
+
   "config_differs names a node whose files mean something else, also in another release": ({ build }) => {
     const otherWords = {
       models:

@@ -1,8 +1,9 @@
 // A file that the last release has served starts, and means what it meant: the same stored fields carry over, and no others.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { ONE_CALL, api, call, fileOf, keyId } from "../support/edit_world.mjs";
-import { until } from "../support/harness.mjs";
+import { ONE_CALL, api, call, fileOf, keyId, withEdits } from "../support/edit_world.mjs";
+import { startGateway, until } from "../support/harness.mjs";
 import { startProvider } from "../support/scripted_provider.mjs";
 import { lastRelease } from "./programs.mjs";
 
@@ -41,6 +42,39 @@ const tests = {
       await cluster.joined();
       for (const node of [third, first, second])
         await until(async () => (await amountsAt(node)) === AMOUNTS, node.name);
+      const { teams } = sections;
+      for (const next of [[], teams]) {
+        sections = { ...sections, teams: next };
+        for (const node of cluster.nodes) await node.reload();
+      }
+      for (const node of cluster.nodes)
+        await until(async () => (await amountsAt(node)) === "carried=1,ended=1,late=1", "it was stored in between");
+    });
+  },
+
+  "a value that the file writes at the upgrade gives way to the stored one later, and a dropped one stays dropped": ({
+    build,
+  }) =>
+    withEdits(lastRelease(build), {}, async (world) => {
+      const declare = (budget) => ({ teams: [{ id: "t", budget }] });
+      await api(world, "POST", "/teams", { id: "t", budget: { daily_usd: 1, monthly_usd: 2 } });
+      for (const budget of [{ daily_usd: 3, monthly_usd: 4 }, { monthly_usd: 4 }]) await world.reload(declare(budget));
+      await world.stop();
+      world.gateway = await startGateway(build, { dataDir: world.folder, config: fs.readFileSync(world.file, "utf8") });
+      assert.equal(await world.reload(declare()), null);
+      const { budget } = await api(world, "GET", "/teams/t");
+      assert.deepEqual([budget.daily_usd, budget.monthly_usd], [null, 2]);
+    }),
+
+  "an endpoint that is renamed with the upgrade does not lose its spend in silence": ({ build }) => {
+    const named = (slug, more) => ({
+      projects: [{ id: "p", endpoints: [{ slug, model: "m", budget: ONE_CALL, ...more }] }],
+    });
+    return withEdits(lastRelease(build), named("old"), async (world) => {
+      await world.stop();
+      // Another setting stands for a release that prints the same ones differently.
+      const config = fileOf(world, world.provider.url, named("new", { system_prompt: "Be brief." }));
+      await assert.rejects(startGateway(build, { dataDir: world.folder, config }), /p\/new would replace p\/old/);
     });
   },
 };
