@@ -79,19 +79,17 @@ void encrypted_write(struct config_node *, const char *, struct config_memory *,
 /* It has no wildcard, so no model can be declared. */
 struct snapshot *node_borrow_config(const struct node *)
 {
+	static const struct settings settings;
 	static struct snapshot snapshot;
 
+	if (!snapshot.model_index)
+		snapshot.model_index = model_index_make(&settings);
 	return &snapshot;
 }
 
 void snapshot_give(struct snapshot **snapshot)
 {
 	*snapshot = NULL;
-}
-
-const struct model_settings *model_index_find(const struct model_index *, struct slice)
-{
-	return NULL;
 }
 
 bool edit_declare_model(

@@ -81,7 +81,7 @@ static void follow_cluster(struct gateway *gateway, struct shard *shard)
 static void follow_disk(struct gateway *gateway, struct shard *shard, const struct settings *settings)
 {
 	const struct process_metrics *process = &gateway->services.telemetry->process;
-	uint64_t free_bytes = metric_get(&process->disk_free_bytes), reserve_bytes = settings->disk_reserve_bytes;
+	uint64_t free_bytes = metric_get(&process->disk_free_bytes), reserve_bytes = settings->disk.reserve_bytes;
 	LOCAL_TEXT(rest, REST_BYTES);
 
 	if (!take_news(&gateway->alarms[ALARM_DISK], shard,

@@ -261,7 +261,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 {
 	const struct settings *settings = node->config->settings;
 	struct store_options options = {.data_dir = settings->data_dir,
-		.durability = settings->durability,
+		.durability = settings->disk.durability,
 		.shard_count = node->options.shard_count,
 		.journal_bytes = node->options.journal_bytes,
 		.ring_without = node->options.ring.without,
@@ -280,7 +280,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	rc = spawner_open(&node->spawner, node->gateway.log, node->options.ring.without, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	options.disk_reserve_bytes = settings->disk_reserve_bytes;
+	options.disk_reserve_bytes = settings->disk.reserve_bytes;
 	options.log = node->gateway.log;
 	options.spawner = &node->spawner;
 	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);

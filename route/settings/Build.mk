@@ -1,4 +1,4 @@
-obj-y += model_list.o
+obj-y += model_index.o model_list.o model_match.o
 obj-y += settings.o check.o check_projects.o declared.o derive.o table.o table_features.o
 obj-y += admin_bounds.o body_limits.o grants.o
 obj-y += table_tenants.o table_upstream.o text.o

@@ -9,6 +9,7 @@
 #include "route/settings/callers.h"
 #include "route/settings/declared.h"
 #include "route/settings/identity.h"
+#include "route/settings/model_index.h"
 #include "route/settings/models.h"
 #include "route/settings/sinks.h"
 
@@ -307,6 +308,24 @@ static void check_model_count(struct settings_load *load)
 		(unsigned)SETTINGS_MODELS_MAX);
 }
 
+static void free_model_index(void *index)
+{
+	model_index_free(index);
+}
+
+/* False: out of memory. */
+static bool index_models(struct settings_load *load)
+{
+	struct model_index *index = model_index_make(load->settings);
+
+	if (!index || !config_hold(load->walk.memory, index, free_model_index)) {
+		load->walk.memory->failed = true;
+		return false;
+	}
+	load->settings->model_index = index;
+	return true;
+}
+
 static void check_models(struct settings_load *load, const struct declared *providers, struct declared *models)
 {
 	struct settings *settings = load->settings;
@@ -318,7 +337,7 @@ static void check_models(struct settings_load *load, const struct declared *prov
 	check_slugs(load);
 	for (i = 0; i < settings->model_count; i++, entry = next_entry(entry)) {
 		struct model_settings *model = &settings->models[i];
-		const struct config_node *node = value_of(entry), *fallback = config_member(node, "fallback");
+		const struct config_node *node = value_of(entry);
 
 		check_deployments(load, providers, model, node);
 		check_price(load, model, node);
@@ -329,8 +348,20 @@ static void check_models(struct settings_load *load, const struct declared *prov
 				"'free_tokens_per_month' is only for hosted models (expected hosted: true)");
 		for (j = 0; model->hosted && j < model->deployment_count; j++)
 			check_hosted(load, model, &model->deployments[j], node);
+	}
+}
+
+static void check_fallbacks(struct settings_load *load, const struct declared *models)
+{
+	const struct settings *settings = load->settings;
+	const struct config_entry *entry = settings_entries(load, "models");
+
+	for (unsigned i = 0; i < settings->model_count; i++, entry = next_entry(entry)) {
+		const struct model_settings *model = &settings->models[i];
+		const struct config_node *fallback = config_member(value_of(entry), "fallback");
+
 		declared_refer_each(load, models, &model->fallback, fallback);
-		for (j = 0; j < model->fallback.count; j++)
+		for (unsigned j = 0; j < model->fallback.count; j++)
 			if (model->id && strcmp(model->fallback.list[j], model->id) == 0)
 				settings_error(load, fallback, NULL,
 					"model %.128s falls back to itself (expected another)", model->id);
@@ -470,7 +501,7 @@ static void check_rules(struct settings_load *load, const struct declared *model
 	const struct routing_features *routing = &load->settings->routing.more;
 	const struct config_node *list = config_member(node, "rules");
 	const struct config_entry *entry = list ? list->first : NULL;
-	unsigned shadowed_by, oversubscribed = rules_oversubscribed(routing->rules, routing->rule_count);
+	unsigned shadowed_by, oversubscribed = rules_oversubscribed(models->models, routing->rules, routing->rule_count);
 
 	for (unsigned i = 0; i < routing->rule_count; i++, entry = next_entry(entry)) {
 		const char *model = routing->rules[i].use_model;
@@ -487,7 +518,7 @@ static void check_rules(struct settings_load *load, const struct declared *model
 				"with rule %u, the shares of one model exceed 100 (expected less, or no percent in a rule "
 				"for all other callers)",
 				i + 1);
-		if (rules_unreachable(routing->rules, i + 1, i, &shadowed_by) > i)
+		if (rules_unreachable(models->models, routing->rules, i + 1, i, &shadowed_by) > i)
 			continue;
 		if (shadowed_by == i)
 			settings_warning(load, value_of(entry), NULL,
@@ -509,7 +540,7 @@ static void check_routing(struct settings_load *load, const struct declared *pro
 		strcmp(settings->routing.default_model, "auto") != 0)
 		declared_refer(load, models, settings->routing.default_model, node, "default_model");
 	if (config_member(node, "baseline_model") && settings->routing.baseline_model &&
-		!declared_find(models, settings->routing.baseline_model))
+		!model_index_find(models->models, slice_of_string(settings->routing.baseline_model)))
 		settings_warning(load, node, "baseline_model", "there is no model %s here: savings are not computed",
 			settings->routing.baseline_model);
 	declared_refer_each(load, models, &settings->routing.fallback_chain, config_member(node, "fallback_chain"));
@@ -544,6 +575,10 @@ void settings_check(struct settings_load *load)
 
 	check_providers(load, &providers);
 	check_models(load, &providers, &models);
+	if (!index_models(load))
+		return;
+	models.models = load->settings->model_index;
+	check_fallbacks(load, &models);
 	check_workspaces(load, &workspaces);
 	check_teams(load, &workspaces, &teams);
 	settings_check_callers(load);

@@ -6,6 +6,7 @@
 #include "core/text.h"
 #include "core/trie.h"
 #include "proto/json/schema.h"
+#include "route/settings/model_index.h"
 #include "route/settings/preferences.h"
 
 #include <stdio.h>
@@ -24,38 +25,13 @@ static bool same_pair(const char *name, const char *before, const char *after)
 	return bytes && strncmp(name, before, bytes) == 0 && name[bytes] == '/' && strcmp(name + bytes + 1, after) == 0;
 }
 
-static bool names_model(const struct settings *settings, const struct model_settings *model, const char *name)
-{
-	const char *slash = model->id ? strrchr(model->id, '/') : NULL;
-
-	if (slash && same(name, slash + 1))
-		return true;
-	if (same(name, model->id) || (model->hosted && same_pair(name, "pr", model->slug)))
-		return true;
-	for (unsigned i = 0; i < model->aliases.count; i++)
-		if (same(name, model->aliases.list[i]))
-			return true;
-	for (unsigned i = 0; i < model->deployment_count; i++) {
-		const struct deployment_settings *deployment = &model->deployments[i];
-		const char *provider = deployment->provider < settings->provider_count
-					       ? settings->providers[deployment->provider].name
-					       : NULL;
-
-		if (same_pair(name, provider, deployment->upstream_model) ||
-			same_pair(name, provider, deployment->bedrock.plain_model))
-			return true;
-	}
-	return false;
-}
-
 /* Complains of a model that no request could name either; `auto` is not one. */
 static bool refer_one_model(const struct settings *settings, const char *name, struct endpoint_complaint *complaint)
 {
 	struct nearest nearest;
 
-	for (unsigned i = 0; i < settings->model_count; i++)
-		if (names_model(settings, &settings->models[i], name))
-			return true;
+	if (model_index_find_exactly(settings->model_index, slice_of_string(name)))
+		return true;
 	nearest_begin(&nearest, slice_of_string(name));
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (settings->models[i].id)

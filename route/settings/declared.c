@@ -1,6 +1,7 @@
 #include "route/settings/declared.h"
 
 #include "core/nearest.h"
+#include "route/settings/model_index.h"
 
 #include <stdlib.h>
 
@@ -36,7 +37,8 @@ bool declared_refer(struct settings_load *load, const struct declared *names, co
 	const char *variable;
 	unsigned i;
 
-	if (!name || declared_find(names, name))
+	if (!name || declared_find(names, name) ||
+		(names->models && model_index_find_exactly(names->models, slice_of_string(name))))
 		return true;
 	if (load->walk.errors->count == CONFIG_COMPLAINTS_MAX)
 		return false;

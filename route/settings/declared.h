@@ -11,7 +11,8 @@ struct declared {
 		const struct config_node *node; /* NULL: built in */
 		unsigned index;                 /* the item's index in the settings */
 	} *list;
-	unsigned count, offered; /* an item without a name is offered, but not listed */
+	const struct model_index *models; /* its names may be referred to as well; NULL: none */
+	unsigned count, offered;          /* an item without a name is offered, but not listed */
 };
 
 /* In all of these, an error points at `member` of `node`, or at `node` if it has no such member. */

@@ -1,6 +1,8 @@
 /* Finds the rules that no request can reach, or fewer than they ask for. */
 #include "route/settings/rule_conditions.h"
 
+#include "route/settings/model_index.h"
+
 /* True if `earlier` accepts every value that `later` does. */
 static bool covers_range(const struct comparison_settings *earlier, const struct comparison_settings *later)
 {
@@ -43,17 +45,23 @@ static bool covers_text(const char *earlier, const char *later)
 	return !earlier || (later && strcmp(earlier, later) == 0);
 }
 
+static bool covers_model(const struct model_index *models, const char *earlier, const char *later)
+{
+	return !earlier || (later && model_index_means(models, earlier, slice_of_string(later)));
+}
+
 static bool covers_choice(int8_t earlier, int8_t later)
 {
 	return earlier < 0 || earlier == later;
 }
 
 /* True if `earlier` matches every request that `later` does. */
-static bool covers(const struct rule_settings *earlier, const struct rule_settings *later)
+static bool covers(
+	const struct model_index *models, const struct rule_settings *earlier, const struct rule_settings *later)
 {
 	const struct key_settings tags = {.tag_count = later->tag_count, .tags = later->tags};
 
-	if (!covers_text(earlier->model, later->model) || !covers_text(earlier->region, later->region))
+	if (!covers_model(models, earlier->model, later->model) || !covers_text(earlier->region, later->region))
 		return false;
 	if (earlier->has_percent || !covers_text(earlier->team, later->team))
 		return false;
@@ -71,11 +79,12 @@ static bool covers(const struct rule_settings *earlier, const struct rule_settin
 	return rule_tags_match(&tags, earlier);
 }
 
-unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, unsigned from, unsigned *shadowed_by)
+unsigned rules_unreachable(const struct model_index *models, const struct rule_settings *rules, unsigned count,
+	unsigned from, unsigned *shadowed_by)
 {
 	for (unsigned i = from; i < count; i++)
 		for (unsigned k = 0; k <= i; k++)
-			if (k < i ? covers(&rules[k], &rules[i])
+			if (k < i ? covers(models, &rules[k], &rules[i])
 				  : is_empty(&rules[i].input_tokens) || is_empty(&rules[i].monthly_spend_percent)) {
 				*shadowed_by = k;
 				return i;
@@ -83,18 +92,20 @@ unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, un
 	return count;
 }
 
-static int64_t shares_of(const struct rule_settings *rules, unsigned count, const char *model, const char *team)
+static int64_t shares_of(const struct model_index *models, const struct rule_settings *rules, unsigned count,
+	const char *model, const char *team)
 {
 	int64_t sum_centi = 0;
 
 	for (const struct rule_settings *rule = rules; rule < rules + count; rule++)
-		if (rule->has_percent && covers_text(rule->model, model) && covers_text(rule->team, team))
+		if (rule->has_percent && covers_model(models, rule->model, model) && covers_text(rule->team, team))
 			sum_centi += rule->percent_centi;
 	return sum_centi;
 }
 
 /* A rule for any model or team shares callers with each that names one. */
-static bool is_oversubscribed(const struct rule_settings *rules, const struct rule_settings *last)
+static bool is_oversubscribed(
+	const struct model_index *models, const struct rule_settings *rules, const struct rule_settings *last)
 {
 	unsigned count = (unsigned)(last - rules) + 1;
 
@@ -102,16 +113,16 @@ static bool is_oversubscribed(const struct rule_settings *rules, const struct ru
 		for (const struct rule_settings *of_team = last->team ? last : rules;
 			of_model->has_percent && of_team <= last; of_team++)
 			if (of_team->has_percent &&
-				shares_of(rules, count, of_model->model, of_team->team) > RULE_PLACES)
+				shares_of(models, rules, count, of_model->model, of_team->team) > RULE_PLACES)
 				return true;
 	return false;
 }
 
-unsigned rules_oversubscribed(const struct rule_settings *rules, unsigned count)
+unsigned rules_oversubscribed(const struct model_index *models, const struct rule_settings *rules, unsigned count)
 {
 	unsigned i = 0;
 
-	while (i < count && !(rules[i].has_percent && is_oversubscribed(rules, &rules[i])))
+	while (i < count && !(rules[i].has_percent && is_oversubscribed(models, rules, &rules[i])))
 		i++;
 	return i;
 }

@@ -59,12 +59,13 @@ static inline bool rule_tags_match(const struct key_settings *key, const struct 
 }
 
 /* Returns the first rule whose `percent` takes the shares of some model and team beyond 100, or else `count`. */
-unsigned rules_oversubscribed(const struct rule_settings *rules, unsigned count);
+unsigned rules_oversubscribed(const struct model_index *models, const struct rule_settings *rules, unsigned count);
 
 /*
  * Returns the first unreachable rule at or after `from`, or `count` if there is none. *shadowed_by is an earlier rule
  * that matches all of its requests, or the rule itself if its conditions exclude each other.
  */
-unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, unsigned from, unsigned *shadowed_by);
+unsigned rules_unreachable(const struct model_index *models, const struct rule_settings *rules, unsigned count,
+	unsigned from, unsigned *shadowed_by);
 
 #endif

@@ -111,8 +111,10 @@ struct settings {
 		uint64_t stored_bytes; /* 0: it follows the memory limit */
 	} admin;
 	char *data_dir;
-	uint64_t disk_reserve_bytes;
-	enum durability durability;
+	struct {
+		uint64_t reserve_bytes;
+		enum durability durability;
+	} disk;
 	struct {
 		unsigned count;
 		enum io_choice io;
@@ -140,6 +142,7 @@ struct settings {
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;
+	const struct model_index *model_index; /* model_index.h */
 	char *catalog_file; /* NULL: the built-in catalog alone */
 	const struct price_list *price_lists; /* of the providers that models have */
 	struct plan_settings *plans;

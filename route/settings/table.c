@@ -246,9 +246,9 @@ static const struct schema_field root_fields[] = {
 	ROW_RESTRICTING_PART("admin", admin_schema, "Access to the admin API."),
 	ROW_TEXT_UP_TO("data_dir", struct settings, data_dir, 4096, "./data",
 		"The directory of the store. Changes need a restart."),
-	ROW_INT("disk_reserve_bytes", struct settings, disk_reserve_bytes, 0, 1ll << 50, "268435456",
+	ROW_INT("disk_reserve_bytes", struct settings, disk.reserve_bytes, 0, 1ll << 50, "268435456",
 		"With less free space in `data_dir`, only receipts and settings are written. Changes need a restart."),
-	ROW_ENUM("durability", struct settings, durability, durabilities, "process",
+	ROW_ENUM("durability", struct settings, disk.durability, durabilities, "process",
 		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` failure. "
 		"With `relaxed`, a response may end before its receipt is written, so a crash can lose that receipt. "
 		"Changes need a restart."),

@@ -50,7 +50,7 @@ static const struct schema_field when_fields[] = {
 		PRESENT(struct rule_settings, has_time_of_day),
 		.expected = EXPECTED_DAY_SPAN,
 		.meaning = "The request's time. A span may cross midnight."},
-	ROW_TEXT("model", struct rule_settings, model, "The model's name as the request gives it."),
+	ROW_TEXT("model", struct rule_settings, model, "The requested model, by any of its names."),
 	ROW_TEXT("region", struct rule_settings, region, "This node's `region`."),
 	ROW_TEXT("team", struct rule_settings, team, "The id of the key's team."),
 	{.name = "percent",

@@ -45,7 +45,7 @@ static void print_store(const struct services *services, const struct settings *
 	json_put_bool(text, "writable", store_writable(services->store));
 	json_put_bool(text, "disk_short",
 		metric_get(&process->disk_bytes) &&
-			metric_get(&process->disk_free_bytes) <= settings->disk_reserve_bytes);
+			metric_get(&process->disk_free_bytes) <= settings->disk.reserve_bytes);
 	json_put_u64(text, "receipts", counts.receipts);
 	json_put_u64(text, "groups", counts.groups);
 	json_put_u64(text, "bytes", counts.bytes);

@@ -80,7 +80,7 @@ static void add_unmatched(const struct request *request, json_ref object, struct
 		if (match == JSON_NONE || json_type(json, match) != JSON_STRING)
 			continue;
 		text_add(&text, json_string(json, match));
-		if (!list_entry_is_idle(request->snapshot->model_index, entry))
+		if (!model_entry_is_idle(request->snapshot->model_index, entry))
 			continue;
 		text_append(items, items->size ? "," : "", json_raw(json, match));
 	}

@@ -48,7 +48,9 @@ static uint64_t possible_ttl_ns(
 	for (unsigned level = 0; level < CACHE_LEVELS; level++)
 		if (policy.overrides[level] && policy.overrides[level]->enabled >= 0)
 			return 0;
-	return policy.share_bytes && !cache_policy_excludes(&policy, model) ? policy.settings.ttl_s * NS_PER_S : 0;
+	return policy.share_bytes && !cache_policy_excludes(&policy, traffic->snapshot->settings, model)
+		       ? policy.settings.ttl_s * NS_PER_S
+		       : 0;
 }
 
 /* Equal requests need one miss for each lifetime of an entry, and as many whichever way time is read. */

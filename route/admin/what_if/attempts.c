@@ -228,7 +228,9 @@ static bool go_on_after(struct trial *trial, const struct input_failure *input)
 	struct model_call *call = trial->call;
 	uint64_t count = call->attempts.count;
 
-	if (input->flags & FAILED_FOR_GOOD)
+	if (call->choice.is_share)
+		plan_leave_share(call, trial->latest, input->flags & FAILED_FOR_GOOD);
+	if (input->flags & FAILED_FOR_GOOD && !call->choice.leaves_share)
 		return false;
 	limits_settle_credential(call, &(struct limit_use){.undone = input->flags & FAILED_UNWRITTEN});
 	attempts_reorder(call, trial->latest, &failure);

@@ -171,7 +171,8 @@ static bool serve_from_cache(struct model_call *call)
 	cache_policy_resolve(&policy);
 	if (!policy.settings.enabled)
 		return false;
-	if (!call->choice.automatic && !(model && call_may_use(call, model) && !cache_policy_excludes(&policy, model)))
+	if (!call->choice.automatic &&
+		!(model && call_may_use(call, model) && !cache_policy_excludes(&policy, request->settings, model)))
 		return false;
 	call->cache = arena_zalloc(&request->arena, sizeof(*call->cache));
 	if (call->cache)

@@ -61,11 +61,10 @@ static bool open_snapshot(struct world *world, struct settings *settings, const 
 	struct settings_ref *made;
 
 	world->base = (struct snapshot){.settings = settings,
-		.model_index = model_index_make(settings),
+		.model_index = settings->model_index,
 		.deployments = deployment_view_make(world->deployments, settings),
 		.ref = {.settings = settings, .count = 1}};
-	if (!world->base.model_index || !world->base.deployments ||
-		!make_version(&version, &world->base.ref, stored, budget))
+	if (!world->base.deployments || !make_version(&version, &world->base.ref, stored, budget))
 		return false;
 	made = snapshot_make_version(&version, world->deployments, world->book, NULL);
 	world->snapshot = made ? snapshot_of(made) : NULL;
@@ -106,8 +105,6 @@ void world_close(struct world *world)
 		return;
 	snapshot_give(&world->snapshot);
 	deployment_view_free(world->base.deployments);
-	if (world->base.model_index)
-		model_index_free(world->base.model_index);
 	deployments_close(world->deployments);
 	if (world->book)
 		limit_book_close(world->book);

@@ -1,6 +1,6 @@
 #include "route/content/cache/policy.h"
 
-#include "route/routing/deployments/allowed.h"
+#include "route/settings/model_index.h"
 
 static void override(struct cache_settings *settings, const struct cache_overrides *overrides)
 {
@@ -94,24 +94,20 @@ bool cache_policy_control(struct cache_policy *policy, const struct json_parser 
 	return policy->settings.ttl_s && !json_is(json, json_member(json, controls, SLICE("no-store")), JSON_TRUE);
 }
 
-static bool lists_model(const struct strings *patterns, const struct model_settings *model)
+static bool lists_model(const struct model_index *index, const struct strings *list, const struct model_settings *model)
 {
-	const char *slash;
-
-	if (!patterns->count)
-		return false;
-	slash = strrchr(model->id, '/');
-	for (unsigned i = 0; i < model->aliases.count; i++)
-		if (glob_match_any(patterns, slice_of_string(model->aliases.list[i])))
+	for (unsigned i = 0; list->count && i < model->deployment_count; i++)
+		if (model_list_covers(index, list, model, &model->deployments[i]))
 			return true;
-	return glob_match_any(patterns, slice_of_string(model->id)) ||
-	       (slash && glob_match_any(patterns, slice_of_string(slash + 1)));
+	return false;
 }
 
-bool cache_policy_excludes(const struct cache_policy *policy, const struct model_settings *model)
+bool cache_policy_excludes(
+	const struct cache_policy *policy, const struct settings *settings, const struct model_settings *model)
 {
 	for (unsigned level = 0; level < CACHE_LEVELS; level++)
-		if (policy->overrides[level] && lists_model(&policy->overrides[level]->exclude_models, model))
+		if (policy->overrides[level] &&
+			lists_model(settings->model_index, &policy->overrides[level]->exclude_models, model))
 			return true;
-	return lists_model(&policy->settings.exclude_models, model);
+	return lists_model(settings->model_index, &policy->settings.exclude_models, model);
 }

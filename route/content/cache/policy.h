@@ -27,6 +27,8 @@ void cache_policy_restrict(struct cache_policy *policy, struct slice directives)
 /* Applies the object `cache` of a request's body, as LiteLLM defines it. False: the response is not to be stored. */
 bool cache_policy_control(struct cache_policy *policy, const struct json_parser *json, json_ref controls);
 
-bool cache_policy_excludes(const struct cache_policy *policy, const struct model_settings *model);
+struct settings;
+bool cache_policy_excludes(
+	const struct cache_policy *policy, const struct settings *settings, const struct model_settings *model);
 
 #endif

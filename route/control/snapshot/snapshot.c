@@ -25,8 +25,6 @@ static void free_own(struct snapshot *snapshot)
 	token_slots_give(snapshot->settings);
 	issuers_give(&snapshot->settings->access.callers);
 	deployment_view_free(snapshot->deployments);
-	if (snapshot->model_index)
-		model_index_free(snapshot->model_index);
 	if (CONFIG(TLS))
 		snapshot_tls_free(snapshot->tls);
 }
@@ -66,9 +64,9 @@ struct snapshot *snapshot_make(struct settings *settings, struct deployments *de
 	snapshot->settings_free = settings_free;
 	snapshot->ref = (struct settings_ref){.settings = settings, .destroy = destroy, .count = 1};
 	snapshot->endpoints = endpoint_table_make(settings);
-	snapshot->model_index = model_index_make(settings);
+	snapshot->model_index = settings->model_index;
 	snapshot->deployments = deployment_view_make(deployments, settings);
-	if (snapshot->endpoints && snapshot->model_index && snapshot->deployments &&
+	if (snapshot->endpoints && snapshot->deployments &&
 		(!CONFIG(TLS) || snapshot_tls_make(&snapshot->tls, settings, tickets, why, why_bytes) == 0))
 		snapshot->backends = backend_table_make(snapshot, NULL, deployments);
 	if (!snapshot->backends)

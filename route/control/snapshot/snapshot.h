@@ -5,7 +5,7 @@
 #ifndef ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
 #define ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
 
-#include "route/routing/deployments/model_index.h"
+#include "route/routing/deployments/model_listing.h"
 #include "route/routing/deployments/deployments.h"
 #include "route/control/tenancy/keys.h"
 #include "route/control/tenancy/settings_ref.h"
@@ -29,7 +29,7 @@ struct snapshot {
 		*upstream; /* owns the providers, routing, deployments and endpoints; NULL: this snapshot does */
 	void (*settings_free)(struct settings *settings);
 	struct tenant_index *keys; /* and all other tenants; NULL in a base */
-	struct model_index *model_index;
+	const struct model_index *model_index;
 	struct endpoint_table *endpoints;
 	struct backend_table *backends; /* owned as the endpoints are */
 	struct deployment_view *deployments;

@@ -2,7 +2,7 @@
 
 #include "core/glob.h"
 #include "route/providers/kinds/provider_kind.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 
 enum { ENTRY_BYTES = 1024, END_BYTES = 48 };
 

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/trie.h"
+#include "route/settings/model_index.h"
 #include "route/settings/rule_conditions.h"
 
 #include <xxhash.h>
@@ -44,7 +45,7 @@ static bool takes_place(const struct rule_settings *rule, uint32_t place, struct
 /* A rule takes its share even if a later condition fails. Those may differ from turn to turn, and would move others. */
 static bool matches(const struct rule_settings *rule, const struct rule_facts *facts, struct rule_shares *shares)
 {
-	if (rule->model && !slice_equal(slice_of_string(rule->model), facts->model))
+	if (rule->model && !model_index_means(facts->models, rule->model, facts->model))
 		return false;
 	if (rule->team && !(facts->key->team && strcmp(rule->team, facts->key->team) == 0))
 		return false;

@@ -10,6 +10,7 @@
 #include "core/slice.h"
 
 struct rule_facts {
+	const struct model_index *models;
 	struct slice model;  /* as asked for */
 	struct slice region; /* this node's; empty: it has none */
 	uint64_t input_tokens;
@@ -28,7 +29,10 @@ struct rule_shares {
 	uint32_t taken[2]; /* from the first place up, and from the last down */
 };
 
-/* A number from 1 to RULE_PLACES. Releases and nodes must agree on it, or callers would change their model. */
+/*
+ * A number from 1 to RULE_PLACES, for a model's id. Releases and nodes must agree on it, or callers would change their
+ * model.
+ */
 uint32_t rules_place(struct slice model, struct slice caller);
 
 /* NULL: no rule matches. */

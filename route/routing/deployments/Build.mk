@@ -1,5 +1,5 @@
-obj-y += diagnosis.o long_list.o
-obj-y += affinity.o allowed.o model_index.o deployment_metrics.o deployments.o hedge.o call.o
+obj-y += diagnosis.o
+obj-y += affinity.o allowed.o model_listing.o deployment_metrics.o deployments.o hedge.o call.o
 obj-y += closure.o family.o last_resort.o plan.o pool_limit.o retry_after.o
 obj-y += failover.o view.o references.o secrets.o sticky.o
 test-y += model_index_test durations_test references_test

@@ -1,68 +1,13 @@
 #include "route/routing/deployments/allowed.h"
 
-#include "route/routing/deployments/long_list.h"
-
 #include <stdio.h>
-
-static bool matches_an_id(const struct model_index *index, const char *entry)
-{
-	const struct settings *settings = model_index_settings(index);
-
-	for (unsigned i = 0; i < settings->model_count; i++)
-		if (glob_match(entry, slice_of_string(settings->models[i].id)))
-			return true;
-	return false;
-}
-
-/*
- * A glob that matches ids means those alone, so no alias of another model widens it. Finding that out takes a pass over
- * the models, and a list that needs too many passes for one model does not allow it.
- */
-static bool allows_by_other_name(
-	const struct model_index *index, const struct strings *list, const struct model_settings *model)
-{
-	enum { PASSES_MAX = 8 };
-	unsigned passes = 0;
-
-	for (unsigned i = 0; i < list->count; i++) {
-		const char *entry = list->list[i];
-
-		if (!model_index_entry_reaches(index, entry, model))
-			continue;
-		if (!strpbrk(entry, "*?") || (passes++ < PASSES_MAX && !matches_an_id(index, entry)))
-			return true;
-	}
-	return false;
-}
-
-static bool allows(const struct model_index *index, const struct strings *list, const struct model_settings *model)
-{
-	if (list->compiled && long_list_can_judge(index, model))
-		return long_list_has(index, list, LIST_ALLOWS, model);
-	return glob_match_any(list, slice_of_string(model->id)) || allows_by_other_name(index, list, model);
-}
-
-bool list_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model)
-{
-	return glob_match(entry, slice_of_string(model->id)) || model_index_entry_covers(index, entry, model);
-}
-
-static bool blocks(const struct model_index *index, const struct strings *list, const struct model_settings *model)
-{
-	if (list->compiled && long_list_can_judge(index, model))
-		return long_list_has(index, list, LIST_BLOCKS, model);
-	for (unsigned i = 0; i < list->count; i++)
-		if (list_entry_covers(index, list->list[i], model))
-			return true;
-	return false;
-}
 
 static bool passes_lists(const struct model_index *index, const struct strings *allowed, const struct strings *blocked,
 	const struct model_settings *model)
 {
-	if (blocked->count && blocks(index, blocked, model))
+	if (blocked->count && model_list_covers_all(index, blocked, model))
 		return false;
-	return !allowed->count || allows(index, allowed, model);
+	return !allowed->count || model_list_grants(index, allowed, model);
 }
 
 static inline bool preferences_allow_model(
@@ -74,8 +19,8 @@ static inline bool preferences_allow_model(
 bool key_allows_model(
 	const struct model_index *index, const struct key_settings *key, const struct model_settings *model)
 {
-	return preferences_allow_model(index, &key->routing, model) && allows(index, &key->models, model) &&
-	       (!key->team_rules || (allows(index, &key->team_rules->models, model) &&
+	return preferences_allow_model(index, &key->routing, model) && model_list_grants(index, &key->models, model) &&
+	       (!key->team_rules || (model_list_grants(index, &key->team_rules->models, model) &&
 					    preferences_allow_model(index, &key->team_rules->routing, model)));
 }
 
@@ -87,14 +32,16 @@ bool lists_allow_model(const struct model_index *index, const struct routing_fea
 	       (!routing || passes_lists(index, &routing->allowed_models, &routing->blocked_models, model));
 }
 
-bool list_entry_is_idle(const struct model_index *index, const char *entry)
+bool lists_allow_deployment(const struct model_index *index, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model,
+	const struct deployment_settings *deployment)
 {
-	const struct settings *settings = model_index_settings(index);
+	const struct strings *const lists[] = {&routing->blocked_models, &key->routing.blocked_models,
+		key->team_rules ? &key->team_rules->routing.blocked_models : NULL,
+		workspace ? &workspace->routing.blocked_models : NULL};
 
-	if (strcmp(entry, "*") == 0 || model_index_find(index, slice_of_string(entry)))
-		return false;
-	for (unsigned i = 0; i < settings->model_count; i++)
-		if (list_entry_covers(index, entry, &settings->models[i]))
+	for (size_t i = 0; i < countof(lists); i++)
+		if (lists[i] && lists[i]->count && model_list_covers(index, lists[i], model, deployment))
 			return false;
 	return true;
 }
@@ -112,7 +59,7 @@ static void review_entry(struct review *review, const char *field, const char *e
 	enum { WARNINGS_MAX = 20 };
 	char line[512];
 
-	if (review->warnings == WARNINGS_MAX || !list_entry_is_idle(review->index, entry))
+	if (review->warnings == WARNINGS_MAX || !model_entry_is_idle(review->index, entry))
 		return;
 	snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind, review->owner,
 		entry, field);
@@ -144,13 +91,8 @@ static void review_routing(struct review *review, const char *owner_kind, const 
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context)
 {
 	const struct routing_features *routing = &settings->routing.more;
-	struct model_index *index = model_index_make(settings);
-	struct review review = {.index = index, .say = say, .context = context};
+	struct review review = {.index = settings->model_index, .say = say, .context = context};
 
-	if (!index) {
-		say(context, "out of memory, so the lists of models were not checked");
-		return;
-	}
 	review_routing(&review, "routing", "", &routing->allowed_models, &routing->blocked_models);
 	for (unsigned i = 0; i < settings->workspace_count; i++) {
 		const struct workspace_settings *own = &settings->workspaces[i];
@@ -175,7 +117,6 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 		review_list(&review, "models", &own->models);
 		review_bounds(&review, "budget.models", &own->budget);
 	}
-	model_index_free(index);
 }
 
 bool key_allows_endpoint(const struct key_settings *key, struct slice name)

@@ -4,7 +4,7 @@
 
 #include "core/glob.h"
 #include "core/slice.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "store/receipt.h"
 
 /* Checks the `models` and the preferences of the key and its team. A list may use any of a model's names. */
@@ -19,11 +19,10 @@ bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* 
 bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
 	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model);
 
-/* Whether an entry of a list that restricts, such as blocked_models, takes in the model by any of its names. */
-bool list_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model);
-
-/* Whether an entry of such a list matches no model, which is probably a typing error. */
-bool list_entry_is_idle(const struct model_index *index, const char *entry);
+/* For a model that the lists allow: whether they leave this deployment of it. Only `workspace` may be NULL. */
+bool lists_allow_deployment(const struct model_index *index, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model,
+	const struct deployment_settings *deployment);
 
 /* Reports each entry of a configuration that matches no model, at most 20. */
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);

@@ -1,7 +1,7 @@
 #include "route/routing/deployments/failover.h"
 
 #include "route/providers/catalog/model_names.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "route/settings/catalog.h"
 #include "route/settings/models.h"
 
@@ -254,18 +254,15 @@ bool failover_list(struct deployment_view *view)
 {
 	const struct settings *settings = view->settings;
 	size_t most = failovers_max(settings);
-	struct model_index *index;
 
 	if (!most)
 		return true;
 	view->failovers = calloc(most, sizeof(*view->failovers));
-	index = view->failovers ? model_index_make(settings) : NULL;
-	if (!index)
+	if (!view->failovers)
 		return false;
 	for (unsigned p = 0; p < settings->project_count; p++)
 		for (unsigned e = 0; e < settings->projects[p].endpoint_count; e++)
-			add_endpoint(view, index, &settings->projects[p].endpoints[e]);
-	model_index_free(index);
+			add_endpoint(view, settings->model_index, &settings->projects[p].endpoints[e]);
 	return true;
 }
 

@@ -8,7 +8,7 @@
  */
 #include "route/serve/batches/job.h"
 
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "route/serve/batches/splitter.h"
 #include "route/settings/models.h"
 

@@ -6,7 +6,7 @@
 
 #include "core/pack.h"
 #include "route/content/guardrails/personal.h"
-#include "route/routing/deployments/allowed.h"
+#include "route/serve/request/allowed.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/call/guard_policy.h"
 #include "route/serve/model/billing/side_calls.h"
@@ -67,13 +67,23 @@ enum call_step check_creation_body(struct call *base)
 
 /* ---- its file ---- */
 
+static bool is_left_at(const struct request *request, const struct model_settings *model, unsigned provider)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (model->deployments[i].provider == provider &&
+			!request_allows_deployment(request, model, &model->deployments[i]))
+			return false;
+	return true;
+}
+
 static bool may_use_model(const struct object_call *call, const struct model_settings *model)
 {
 	const struct request *request = call->base.request;
 
 	return model && credentials_may_use(request, call->transfer.option->provider) &&
 	       lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
-		       request->key, model);
+		       request->key, model) &&
+	       is_left_at(request, model, call->transfer.option->deployment->provider);
 }
 
 static enum call_step refuse_model(struct object_call *call, struct slice message)

@@ -65,7 +65,7 @@ static bool covers(const void *context, const char *match)
 {
 	const struct covered *covered = context;
 
-	return list_entry_covers(covered->index, match, covered->model);
+	return model_entry_covers(covered->index, match, covered->model, NULL);
 }
 
 bool call_bound_subject(const struct call *call, const struct limit_subject *subject,

@@ -249,7 +249,7 @@ static bool take_retry_budget(struct model_call *call)
 {
 	const struct failure *failure = call->attempts.failure;
 
-	if (call->attempts.withdrawn)
+	if (call->attempts.withdrawn || call->choice.leaves_share)
 		return true;
 	if (call->attempts.count == 0) {
 		retry_budget_request(retry_budget_of(call), request_now_ns(call->request));
@@ -615,6 +615,8 @@ static void note_failure(struct model_call *call, const struct attempt *attempt)
 	if (is_told(call, attempt))
 		call->attempts.failure = failure;
 	attempts_reorder(call, attempt->candidate, failure);
+	if (call->choice.is_share)
+		plan_leave_share(call, attempt->candidate, failure_is_final(failure));
 }
 
 bool attempts_keep_prefill(struct model_call *call)
@@ -677,7 +679,7 @@ static enum call_step before_content(struct model_call *call, struct attempt *at
 	}
 	if (call->body.usage_wait)
 		return CALL_ABANDON;
-	if (failure_is_final(&attempt->failure) && !attempt->unwritten) {
+	if (failure_is_final(&attempt->failure) && !attempt->unwritten && !call->choice.leaves_share) {
 		keep_only(call, attempt);
 		return give_up(call);
 	}

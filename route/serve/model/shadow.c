@@ -73,7 +73,8 @@ static const struct model_settings *model_on_trial(const struct model_call *call
 		const struct trial_settings *trial = &routing->trials[i - 1];
 
 		if ((!trial->until_ns || request->received_wall_ns < trial->until_ns) &&
-			strcmp(trial->model, call->attempts.latest->candidate->model->id) == 0)
+			model_index_means(request->snapshot->model_index, trial->model,
+				slice_of_string(call->attempts.latest->candidate->model->id)))
 			return model_index_find(request->snapshot->model_index, slice_of_string(trial->shadow_model));
 	}
 	return NULL;

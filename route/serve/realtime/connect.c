@@ -2,7 +2,7 @@
 #include "route/serve/realtime/session.h"
 
 #include "route/serve/request/own_credential.h"
-#include "route/routing/deployments/allowed.h"
+#include "route/serve/request/allowed.h"
 #include "route/routing/deployments/retry_after.h"
 #include "route/serve/attempt/deployment_request.h"
 #include "route/serve/call/revocation.h"
@@ -45,6 +45,8 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
 	const struct request *request = context;
 
+	if (!request_allows_deployment(request, candidate->model, candidate->deployment))
+		return VERDICT_NOT_ALLOWED;
 	return provider_verdict(
 		&request->settings->routing.more, request->workspace, request->key, candidate->provider);
 }

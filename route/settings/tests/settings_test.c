@@ -33,7 +33,7 @@ static void test_defaults(void **state)
 	assert_false(settings->listeners[0].has_tls);
 	assert_false(settings->admin.has_address);
 	assert_string_equal(settings->data_dir, "./data");
-	assert_int_equal(settings->durability, DURABILITY_PROCESS);
+	assert_int_equal(settings->disk.durability, DURABILITY_PROCESS);
 	assert_int_equal(settings->shards.count, 0);
 	assert_string_equal(settings->region, "unspecified");
 	assert_int_equal(settings->log.level, LOG_INFO);

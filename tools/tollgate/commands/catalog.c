@@ -2,7 +2,7 @@
 #include "core/clock.h"
 #include "core/config_json.h"
 #include "route/providers/catalog/model_names.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/routing/deployments/model_listing.h"
 #include "route/settings/catalog.h"
 #include "route/settings/price_update.h"
 #include "tools/tollgate/commands/catalog_update.h"
@@ -99,12 +99,11 @@ static bool print_named(struct query *query, const char *name)
 
 static bool print_configured(struct query *query, const struct settings *settings, const char *name)
 {
-	struct model_index *names = model_index_make(settings);
-	const struct model_settings *model = names ? model_index_find(names, slice_of_string(name)) : NULL;
+	const struct model_index *names = settings->model_index;
+	const struct model_settings *model = model_index_find(names, slice_of_string(name));
 	LOCAL_TEXT(json, 4 * MODEL_INDEX_OBJECT_BYTES);
 	uint64_t wall_ns = clock_wall_ns();
 
-	query->memory.failed |= !names;
 	for (unsigned i = 0; model && i < model->deployment_count; i++) {
 		const struct catalog_hint *hint = &model->deployments[i].catalog;
 		const char *upstream = hint->model ? hint->model : model->deployments[i].upstream_model;
@@ -117,7 +116,6 @@ static bool print_configured(struct query *query, const struct settings *setting
 		model_index_print_model(names, model, wall_ns / NS_PER_S, wall_ns, &json);
 		printf("with the configuration's own fields\n  %.*s\n", (int)json.size, json.data);
 	}
-	model_index_free(names);
 	return model != NULL;
 }
 

@@ -6,7 +6,7 @@
 #include "route/control/tenancy/personal_use.h"
 #include "route/control/tenancy/references.h"
 #include "route/control/tenancy/shown_urls.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "tools/tollgate/config/setting.h"
 
 #include <stdarg.h>
@@ -256,33 +256,24 @@ static void note_if_stranded(void *context, const struct reference *reference)
 		reference_list_add(removal->users, reference);
 }
 
-/* False: out of memory. */
-static bool list_stranded(const struct review *review, struct reference_list *users)
+static struct slice list_stranded(const struct review *review, struct reference_list *users)
 {
 	const struct tenancy_version *before = &review->before.version, *after = &review->after.version;
-	struct model_index *models_before = model_index_make(before->settings),
-			   *models_after = model_index_make(after->settings);
-	struct removal removal = {{before->settings, models_before, before->tenants},
-		{after->settings, models_after, after->tenants}, users};
+	struct removal removal = {{before->settings, before->settings->model_index, before->tenants},
+		{after->settings, after->settings->model_index, after->tenants}, users};
 	const struct trie *keys = &review->stored.of[TENANT_KEY];
-	const bool good = models_before && models_after;
 
-	if (good)
-		references_walk(&removal.after, SIZE_MAX, note_if_stranded, &removal);
-	for (const struct trie_entry *at = good ? trie_first(keys) : NULL; at; at = trie_after(keys, at->name))
+	references_walk(&removal.after, SIZE_MAX, note_if_stranded, &removal);
+	for (const struct trie_entry *at = trie_first(keys); at; at = trie_after(keys, at->name))
 		references_of_tenant(TENANT_KEY, &((const struct tenant *)at->value)->item, note_if_stranded, &removal);
-	if (models_before)
-		model_index_free(models_before);
-	if (models_after)
-		model_index_free(models_after);
-	return good;
+	return reference_list_end(users);
 }
 
 static void warn_of_stranded(const struct review *review)
 {
 	char memory[CONFIG_COMPLAINT_BYTES - 64];
 	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
-	const struct slice list = list_stranded(review, &users) ? reference_list_end(&users) : SLICE("");
+	const struct slice list = list_stranded(review, &users);
 
 	if (list.size)
 		warn(review, "this removes what is in use, which takes --force: %.*s", SLICE_ARGUMENTS(list));
@@ -294,9 +285,8 @@ bool effects_spare_users(const struct in_force_past *past, const struct settings
 	char memory[EFFECTS_WHY_BYTES - 256];
 	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
 	const bool is_known = in_force_make(&review.after, next, &past->stored) &&
-			      in_force_make(&review.before, past->file->settings, &past->stored) &&
-			      list_stranded(&review, &users);
-	const struct slice list = reference_list_end(&users);
+			      in_force_make(&review.before, past->file->settings, &past->stored);
+	const struct slice list = is_known ? list_stranded(&review, &users) : SLICE("");
 
 	in_force_fini(&review.before);
 	in_force_fini(&review.after);

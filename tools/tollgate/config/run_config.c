@@ -183,9 +183,9 @@ void run_list_restarts(const struct settings *before, const struct settings *aft
 		tell(context, "cache.semantic.table_file changed, which needs a restart");
 	if (!slice_equal(slice_of_string(before->cache.encoder_file), slice_of_string(after->cache.encoder_file)))
 		tell(context, "cache.semantic.encoder_file changed, which needs a restart");
-	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
+	if (before->disk.reserve_bytes != after->disk.reserve_bytes)
 		tell(context, "disk_reserve_bytes changed, which needs a restart");
-	if (before->durability != after->durability)
+	if (before->disk.durability != after->disk.durability)
 		tell(context, "durability changed, which needs a restart");
 	if (before->shards.count != after->shards.count)
 		tell(context, "shards changed, which needs a restart");

@@ -60,7 +60,7 @@ static void watch_filling(struct run_watch *watch, const struct process_metrics 
 static void watch_disk(struct run_watch *watch, const struct process_metrics *process)
 {
 	uint64_t free_bytes = metric_get(&process->disk_free_bytes);
-	bool low = metric_get(&process->disk_bytes) && free_bytes <= node_settings(watch->node)->disk_reserve_bytes;
+	bool low = metric_get(&process->disk_bytes) && free_bytes <= node_settings(watch->node)->disk.reserve_bytes;
 
 	if (low != watch->disk_low)
 		run_say(watch->config, low ? LOG_WARN : LOG_INFO,

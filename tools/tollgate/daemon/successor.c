@@ -76,7 +76,7 @@ int successor_prepare(struct control *control, const struct settings *settings, 
 		rc = listeners_try(&control->sockets, settings, why, why_bytes);
 	if (rc == 0)
 		rc = listeners_complete(&control->sockets, settings, control->shard_count, why, why_bytes);
-	if (rc == 0 && settings->durability != DURABILITY_RELAXED)
+	if (rc == 0 && settings->disk.durability != DURABILITY_RELAXED)
 		rc = recovery_prepare(control->data_dir, control->shard_count, CONFIG_JOURNAL_BYTES, why, why_bytes);
 	return rc;
 }

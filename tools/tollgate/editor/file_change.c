@@ -5,7 +5,7 @@
 #include "tools/tollgate/editor/edit.h"
 
 #include "route/admin/recommendations/change.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "tools/tollgate/config/in_force.h"
 #include "tools/tollgate/config/setting.h"
 

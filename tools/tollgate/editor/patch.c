@@ -4,7 +4,7 @@
 #include "route/admin/recommendations/change.h"
 #include "route/control/snapshot/snapshot.h"
 #include "route/control/tenancy/json_config.h"
-#include "route/routing/deployments/model_index.h"
+#include "route/settings/model_index.h"
 #include "tools/tollgate/config/encrypted.h"
 
 /* Deleting a provider takes a change for each model that names it. */

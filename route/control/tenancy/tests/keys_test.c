@@ -187,7 +187,9 @@ static void test_routing(void **state)
 		char *allowed = (char *)(uintptr_t)rows[i].allowed, *blocked = (char *)(uintptr_t)rows[i].blocked;
 		const struct strings allowed_list = {.count = allowed ? 1 : 0, .list = &allowed},
 				     blocked_list = {.count = blocked ? 1 : 0, .list = &blocked};
-		const struct settings settings = {.routing.more = {.allowed_models = allowed_list,
+		const struct settings settings = {.provider_count = 1,
+			.providers = &(struct provider_settings){.name = (char[]){"p"}},
+			.routing.more = {.allowed_models = allowed_list,
 							  .blocked_models = blocked_list,
 							  .allowed_providers = allowed_list,
 							  .blocked_providers = blocked_list}};
@@ -195,7 +197,9 @@ static void test_routing(void **state)
 
 		assert_non_null(index);
 		assert_int_equal(lists_allow_model(index, &settings.routing.more, NULL, NULL,
-			 &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
+			 &(struct model_settings){.id = (char[]){"a/b"},
+				 .deployment_count = 1,
+				 .deployments = &(struct deployment_settings){0}}), rows[i].model);
 		model_index_free(index);
 		assert_int_equal(provider_verdict(&settings.routing.more, NULL, NULL,
 					 &(struct provider_settings){.name = (char *)rows[i].name}),

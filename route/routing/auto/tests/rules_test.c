@@ -255,11 +255,11 @@ static void covered_by_one_condition(void **state)
 
 		rules[0].monthly_spend_percent = ranges[i].first;
 		rules[1].monthly_spend_percent = ranges[i].second;
-		if ((rules_unreachable(rules, 2, 0, &by) == 1) != ranges[i].covered)
+		if ((rules_unreachable(NULL, rules, 2, 0, &by) == 1) != ranges[i].covered)
 			fail_msg("range %zu", i);
 		rules[0].monthly_spend_percent = any;
 		rules[0].input_tokens = (struct comparison_settings){.gt = -1, .gte = 5, .lt = 4, .lte = -1, .eq = -1};
-		assert_int_equal(rules_unreachable(rules, 1, 0, &by), 0);
+		assert_int_equal(rules_unreachable(NULL, rules, 1, 0, &by), 0);
 		assert_int_equal(by, 0);
 	}
 	for (size_t i = 0; i < sizeof(spans) / sizeof(spans[0]); i++) {
@@ -268,7 +268,7 @@ static void covered_by_one_condition(void **state)
 		rules[0].has_time_of_day = rules[1].has_time_of_day = true;
 		rules[0].time_of_day = spans[i].first;
 		rules[1].time_of_day = spans[i].second;
-		if ((rules_unreachable(rules, 2, 0, &by) == 1) != spans[i].covered)
+		if ((rules_unreachable(NULL, rules, 2, 0, &by) == 1) != spans[i].covered)
 			fail_msg("span %zu", i);
 	}
 }
@@ -283,24 +283,24 @@ static void what_is_never_reached(void **state)
 	rules[1].has_tools = 1;
 	rules[2].bucket = BUCKET_SIMPLE;
 	rules[2].model = model;
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 2);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 2);
 	assert_int_equal(by, 0);
 	rules[2].bucket = BUCKET_COMPLEX;
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 3);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 3);
 	rules[2].has_tools = 1;
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 2);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 2);
 	assert_int_equal(by, 1);
 	rules[1].input_tokens.gte = 10;
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 3);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 3);
 	rules[2].input_tokens.gte = 10;
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 2);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 2);
 	rules[1] = any_request();
-	assert_int_equal(rules_unreachable(rules, 3, 2, &by), 2);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 2, &by), 2);
 	rules[1].region = region;
-	assert_int_equal(rules_unreachable(rules, 3, 2, &by), 3);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 2, &by), 3);
 	rules[1].region = NULL;
 	rules[1].has_images = 1;
-	assert_int_equal(rules_unreachable(rules, 3, 2, &by), 3);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 2, &by), 3);
 }
 
 static struct rule_settings share_of(int32_t percent_centi)
@@ -354,14 +354,14 @@ static void shares_of_one_model_and_team_add_up(void **state)
 	unsigned by;
 
 	(void)state;
-	assert_int_equal(rules_oversubscribed(rules, 2), 2);
-	assert_int_equal(rules_oversubscribed(rules, 3), 2);
-	assert_int_equal(rules_unreachable(rules, 3, 0, &by), 3);
+	assert_int_equal(rules_oversubscribed(NULL, rules, 2), 2);
+	assert_int_equal(rules_oversubscribed(NULL, rules, 3), 2);
+	assert_int_equal(rules_unreachable(NULL, rules, 3, 0, &by), 3);
 	rules[0].team = tag_value;
 	rules[1].model = model;
-	assert_int_equal(rules_oversubscribed(rules, 3), 2);
+	assert_int_equal(rules_oversubscribed(NULL, rules, 3), 2);
 	rules[1].team = other_value;
-	assert_int_equal(rules_oversubscribed(rules, 3), 3);
+	assert_int_equal(rules_oversubscribed(NULL, rules, 3), 3);
 	assert_int_equal(side_at(rules, 3, 1), 3); /* the key has no team */
 }
 

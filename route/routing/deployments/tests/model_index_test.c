@@ -1,5 +1,5 @@
 /* The catalog: every name of a model, which one wins, suggestions, what clients see. */
-#include "route/routing/deployments/model_index.h"
+#include "route/routing/deployments/model_listing.h"
 
 #include "route/routing/deployments/allowed.h"
 #include "route/settings/model_list.h"

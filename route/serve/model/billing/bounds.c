@@ -8,10 +8,9 @@
  */
 #include "route/serve/model/billing/billing.h"
 
-#include "core/glob.h"
-#include "route/routing/deployments/allowed.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/serve/model/billing/unaccounted.h"
+#include "route/settings/model_index.h"
 
 struct release {
 	struct limit_extension extension;
@@ -23,9 +22,9 @@ struct of_candidate {
 	const struct candidate *candidate;
 };
 
-static bool covers_model(const struct model_call *call, const char *match, const struct model_settings *model)
+static bool covers_candidate(const struct model_call *call, const char *match, const struct candidate *candidate)
 {
-	return list_entry_covers(call->request->snapshot->model_index, match, model);
+	return model_entry_covers(call->request->snapshot->model_index, match, candidate->model, candidate->deployment);
 }
 
 /* `name` is the provider's. */
@@ -33,11 +32,14 @@ static bool covers_name(const struct of_candidate *of, const char *match, struct
 {
 	const struct settings *settings = of->call->request->settings;
 
-	for (unsigned i = 0; i < settings->model_count; i++)
-		if (side_names(of->candidate->deployment, name, &settings->models[i]) &&
-			covers_model(of->call, match, &settings->models[i]))
+	for (unsigned i = 0; i < settings->model_count; i++) {
+		const struct deployment_settings *named =
+			side_named(of->candidate->deployment, name, &settings->models[i]);
+
+		if (named && model_entry_covers(settings->model_index, match, &settings->models[i], named))
 			return true;
-	return glob_match(match, name);
+	}
+	return model_entry_covers_id(settings->model_index, match, name, SLICE_NONE);
 }
 
 static bool covers_any_named(const void *context, const char *match)
@@ -45,11 +47,11 @@ static bool covers_any_named(const void *context, const char *match)
 	const struct of_candidate *of = context;
 	const struct side_models *sides = of->call->body.survey.side_models;
 
-	for (const struct side_model *side = sides->list; side < sides->list + sides->count; side++)
-		if (!side->is_fallback && side_model_reaches(of->call, of->candidate, side->field) &&
-			covers_name(of, match, side->name))
+	for (unsigned i = 0; sides && i < sides->count; i++)
+		if (!sides->list[i].is_fallback && side_model_reaches(of->call, of->candidate, sides->list[i].field) &&
+			covers_name(of, match, sides->list[i].name))
 			return true;
-	return covers_model(of->call, match, of->candidate->model);
+	return covers_candidate(of->call, match, of->candidate);
 }
 
 /* NULL: out of memory, or too many bounds cover it. */
@@ -59,11 +61,8 @@ static const struct limit_subject *subject_of(
 	const struct of_candidate of = {call, candidate};
 	struct limit_subject *joined;
 
-	if (!call->body.survey.side_models) {
-		if (candidate > call->plan.candidates && candidate[-1].model == candidate->model)
-			return candidate[-1].subject;
-		return call_subject_for_model(&call->base, subject, candidate->model);
-	}
+	if (candidate > call->plan.candidates && candidate[-1].deployment == candidate->deployment)
+		return candidate[-1].subject;
 	joined = arena_alloc(&call->request->arena, sizeof(*joined));
 	return joined && limit_subject_bound(joined, subject, covers_any_named, &of) ? joined : NULL;
 }
@@ -71,7 +70,7 @@ static const struct limit_subject *subject_of(
 static bool is_of_other_model(
 	const struct model_call *call, const struct candidate *candidate, const struct budget_scope *scope)
 {
-	return scope->meter->match && !covers_model(call, scope->meter->match, candidate->model);
+	return scope->meter->match && !covers_candidate(call, scope->meter->match, candidate);
 }
 
 bool bounds_cover_other_model(const struct model_call *call, const struct candidate *candidate)

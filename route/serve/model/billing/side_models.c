@@ -3,15 +3,17 @@
 
 #include "proto/llm/known/side_calls.h"
 #include "route/serve/call/user.h"
+#include "route/serve/request/allowed.h"
 #include "route/serve/request/max_wait.h"
 
-bool side_names(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
+const struct deployment_settings *side_named(
+	const struct deployment_settings *at, struct slice name, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < model->deployment_count; i++)
 		if (model->deployments[i].provider == at->provider &&
 			slice_equal(name, slice_of_string(model->deployments[i].upstream_model)))
-			return true;
-	return false;
+			return &model->deployments[i];
+	return NULL;
 }
 
 /*
@@ -23,11 +25,15 @@ bool side_lists_allow(const struct request *request, const struct deployment_set
 	const struct settings *settings = request->settings;
 
 	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
-		model++)
-		if (side_names(at, name, model) &&
+		model++) {
+		const struct deployment_settings *named = side_named(at, name, model);
+
+		if (named &&
 			lists_allow_model(request->snapshot->model_index, &settings->routing.more, request->workspace,
-				request->key, model))
+				request->key, model) &&
+			request_allows_deployment(request, model, named))
 			return true;
+	}
 	return false;
 }
 
@@ -113,6 +119,17 @@ static bool all_candidates_may_use(const struct model_call *call, const struct s
 		if (side_model_reaches(call, &plan->candidates[i], model->field) &&
 			!side_lists_allow(call->request, plan->candidates[i].deployment, model->name))
 			return false;
+	return true;
+}
+
+bool side_models_allowed_at(const struct model_call *call, const struct model_settings *model)
+{
+	const struct side_models *models = call->body.survey.side_models;
+
+	for (unsigned i = 0; models && has_lists(call->request) && i < models->count; i++)
+		for (unsigned d = 0; d < model->deployment_count; d++)
+			if (!side_lists_allow(call->request, &model->deployments[d], models->list[i].name))
+				return false;
 	return true;
 }
 

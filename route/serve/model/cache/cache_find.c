@@ -119,7 +119,8 @@ static bool find_asked(const struct model_call *call, struct call_cache *cache)
 	if (call->choice.automatic)
 		return true;
 	cache->asked = model_index_find(call->request->snapshot->model_index, call->choice.model);
-	return cache->asked && call_may_use(call, cache->asked) && !cache_policy_excludes(&cache->policy, cache->asked);
+	return cache->asked && call_may_use(call, cache->asked) &&
+	       !cache_policy_excludes(&cache->policy, call->request->settings, cache->asked);
 }
 
 /* LiteLLM's clients send cache controls in the member `cache`. Read it, and remove it from the provider's request. */
@@ -257,7 +258,7 @@ static bool takes_other_model(const struct model_call *call, const struct model_
 	const struct request *request = call->request;
 
 	if (!model || call->cache->vectors || !call_may_use(call, model) ||
-		cache_policy_excludes(&call->cache->policy, model))
+		cache_policy_excludes(&call->cache->policy, request->settings, model))
 		return false;
 	return call->choice.automatic || call->payload.asked.chain != JSON_NONE ||
 	       routing_defaults(request->settings, request->workspace, request->key).fallback_enabled;

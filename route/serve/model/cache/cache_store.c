@@ -126,7 +126,7 @@ static bool is_kept(const struct model_call *call)
 
 	return cache->writes && !guard_altered_answer(call) && !call->attempts.broken &&
 	       cache_entry_answer_bytes(&cache->entry) <= CACHE_STREAM_BYTES_MAX &&
-	       !cache_policy_excludes(&cache->policy, call->attempts.latest->candidate->model);
+	       !cache_policy_excludes(&cache->policy, call->request->settings, call->attempts.latest->candidate->model);
 }
 
 static enum call_step store_answer(struct model_call *call)

@@ -76,6 +76,7 @@ static bool still_allows(
 	if (!model && !model_index_find(call->request->snapshot->model_index, id))
 		model = option->model;
 	return model && use && lists_allow_model(index, routing, later->workspace, later->key, model) &&
+	       lists_allow_deployment(index, routing, later->workspace, later->key, use->model, use->deployment) &&
 	       provider_verdict(routing, later->workspace, later->key, use->provider) == VERDICT_CHOSEN &&
 	       !access_differs(option, use) && !loses_side_model(call, later, option, use);
 }

@@ -32,7 +32,8 @@ static bool may_get_other_model(const struct model_call *call)
 	for (unsigned i = 0; payload_is_chat(&call->payload) && i < routing->rule_count; i++) {
 		const struct rule_settings *rule = &routing->rules[i];
 
-		if (rule->use_model && (!rule->model || slice_equal(slice_of_string(rule->model), call->model_name)))
+		if (rule->use_model && (!rule->model || model_index_means(call->request->snapshot->model_index,
+								rule->model, call->model_name)))
 			return true;
 	}
 	return call->base.endpoint || slice_equal(call->model_name, SLICE("auto"));

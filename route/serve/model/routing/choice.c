@@ -1,6 +1,8 @@
 /* What a call is routed by: its score, the rule that applies, and its own hints, each overriding the one before. */
 #include "route/serve/model/routing/routing.h"
+#include "route/serve/model/billing/side_calls.h"
 #include "route/serve/model/replay/levels.h"
+#include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/state/shadow.h"
@@ -160,11 +162,16 @@ static bool rules_need(const struct model_call *call, bool (*need)(const struct 
 		       need(call->base.endpoint->settings->rules, call->base.endpoint->settings->rule_count));
 }
 
+static uint32_t place_of(const struct model_call *call, struct slice caller)
+{
+	return rules_place(model_index_id(call->request->snapshot->model_index, call->model_name), caller);
+}
+
 uint32_t choice_place_of(const struct model_call *call, const struct receipt *receipt)
 {
 	struct slice caller = receipt->user.size ? receipt->user : receipt->run;
 
-	return caller.size ? rules_place(call->model_name, caller) : 0;
+	return caller.size ? place_of(call, caller) : 0;
 }
 
 /* A receipt has no conversation. If no rule asked for its place at the time, a replay draws one by the request's id. */
@@ -177,25 +184,30 @@ static uint32_t find_place(struct model_call *call)
 		return place;
 	if (call->inputs.replayed) {
 		call->inputs.assumed = true;
-		return rules_place(call->model_name, slice_of(&call->request->id, sizeof(call->request->id)));
+		return place_of(call, slice_of(&call->request->id, sizeof(call->request->id)));
 	}
 	conversation = htole64(
 		sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id));
-	return rules_place(call->model_name, slice_of(&conversation, sizeof(conversation)));
+	return place_of(call, slice_of(&conversation, sizeof(conversation)));
 }
 
 /*
  * Chance has picked the callers of a share, so it must not refuse those who may not use its model. Nor must it change
- * who pays: a caller's own credential goes only to the model that they chose.
+ * who pays: a caller's own credential goes only to the model that they chose. A batch's line has no fallback, a prompt
+ * beyond the window would fail in each turn, and an advisor may be allowed only at the requested model's provider.
  */
 static bool may_use_share(struct model_call *call, const struct rule_settings *rule)
 {
 	const struct model_index *index = call->request->snapshot->model_index;
 	const struct model_settings *model = model_index_find(index, slice_of_string(rule->use_model));
 
-	if (plan_takes_own_credential(call, model_index_find(index, call->model_name)))
+	if (plan_takes_own_credential(call, model_index_find(index, call->model_name)) ||
+		(call->objects && call->objects->line))
 		return false;
-	return !model || call_may_use(call, model);
+	if (!model)
+		return slice_equal(slice_of_string(rule->use_model), SLICE("auto"));
+	return call_may_use(call, model) && side_models_allowed_at(call, model) &&
+	       (!model->context_window || payload_tokens_by_size(&call->payload) <= model->context_window);
 }
 
 /*
@@ -205,7 +217,8 @@ static bool may_use_share(struct model_call *call, const struct rule_settings *r
 static void apply_rules(struct model_call *call)
 {
 	uint64_t shape = rules_need(call, rules_need_shape) ? recall_shape(call) : 0;
-	const struct rule_facts inputs = {.model = call->model_name,
+	const struct rule_facts inputs = {.models = call->request->snapshot->model_index,
+		.model = call->model_name,
 		.region = slice_of_string(call->request->settings->region),
 		.input_tokens = payload_tokens_by_size(&call->payload),
 		.bucket = call->choice.score.bucket,

@@ -7,6 +7,8 @@
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/routing/provider_objects.h"
 
+#include <sys/param.h>
+
 /* A model that the request names must exist and be allowed. Returns NULL, with the error set, otherwise. */
 static const struct model_settings *add_named(
 	struct model_call *call, const struct plan_request *wanted, struct slice name, struct slice param)
@@ -57,14 +59,21 @@ static enum call_step add_recalled_chain(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
+static bool has_candidate(const struct plan *plan, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		if (plan->candidates[i].model == model)
+			return true;
+	return false;
+}
+
 /* A model that this key may not use is skipped, and the receipt says so. `model` may be NULL. */
 static void add_fallback(struct model_call *call, const struct plan_request *wanted, const struct model_settings *model)
 {
 	if (!model || (call->choice.automatic && !auto_takes_fallback(call, model)))
 		return;
-	for (unsigned i = 0; call->choice.is_share && i < call->plan.candidate_count; i++)
-		if (call->plan.candidates[i].model == model) /* the two models may be each other's fallback */
-			return;
+	if (call->choice.is_share && has_candidate(&call->plan, model)) /* the two may be each other's fallback */
+		return;
 	if (call_may_use(call, model))
 		plan_model(&call->plan, wanted, model);
 	else
@@ -78,34 +87,64 @@ static void add_declared(struct model_call *call, const struct plan_request *wan
 			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i])));
 }
 
-/* A share's callers keep what they had without it, for when its model has no money, no room or no allowed provider. */
-static void add_asked(struct model_call *call, const struct plan_request *wanted)
+/*
+ * A share's callers keep the model that they asked for, even if they take no fallbacks. It follows the share's
+ * candidates, and keeps at least half of the plan. Returns it, or NULL.
+ */
+static const struct model_settings *add_asked(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct model_settings *asked = model_index_find(call->request->snapshot->model_index, call->model_name);
+	struct plan *plan = &call->plan;
 
-	if (!asked || asked == call->choice.named)
+	if (!asked || asked == call->choice.named || !call_may_use(call, asked))
+		return NULL;
+	if (plan->candidate_count > PLAN_CANDIDATES_MAX / 2)
+		plan->candidate_count = PLAN_CANDIDATES_MAX / 2;
+	if (!has_candidate(plan, asked))
+		plan_model(plan, wanted, asked);
+	return asked;
+}
+
+static bool is_of_share(const struct model_call *call, const struct candidate *candidate)
+{
+	if (call->choice.named)
+		return candidate->model == call->choice.named;
+	return candidate->model != model_index_find(call->request->snapshot->model_index, call->model_name);
+}
+
+void plan_leave_share(struct model_call *call, const struct candidate *failed, bool is_final)
+{
+	const struct plan *plan = &call->plan;
+	unsigned next = (unsigned)(failed - plan->candidates);
+
+	while (next < plan->candidate_count && is_of_share(call, &plan->candidates[next]))
+		next++;
+	call->choice.leaves_share = is_of_share(call, failed) && next < plan->candidate_count;
+	if (!call->choice.leaves_share)
 		return;
-	add_fallback(call, wanted, asked);
-	add_declared(call, wanted, &asked->fallback);
+	call->attempts.excused_count = MIN(call->attempts.excused_count + 1, call->attempts.count);
+	if (is_final)
+		call->attempts.next_candidate = MAX(call->attempts.next_candidate, next);
 }
 
 enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct routing_defaults defaults =
 		routing_defaults(call->request->settings, call->request->workspace, call->request->key);
-	const struct model_settings *model;
+	const struct model_settings *model, *asked;
 	json_ref chain = call->payload.asked.chain;
 
 	if (call->shadow || (call->objects && call->objects->line))
 		return CALL_NEXT;
+	asked = call->choice.is_share ? add_asked(call, wanted) : NULL;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
 	if (inputs_have(&call->inputs, INPUT_CHAINED))
 		return add_recalled_chain(call, wanted);
 	if (!defaults.fallback_enabled)
 		return CALL_NEXT;
-	if (call->choice.is_share)
-		add_asked(call, wanted);
+	if (asked)
+		add_declared(call, wanted, &asked->fallback);
 	if (!call->choice.automatic)
 		add_declared(call, wanted, &call->choice.named->fallback);
 	for (unsigned at = 0; call->choice.automatic && (model = auto_model_with_fallbacks(call, &at));)
@@ -121,6 +160,8 @@ enum call_step plan_named(struct model_call *call, const struct plan_request *wa
 	if (!model)
 		return CALL_REFUSE;
 	call->choice.named = model;
+	if (call->choice.is_share && slice_equal(call->model_name, SLICE("auto")))
+		return auto_plan(call, wanted); /* which the caller asked for */
 	return plan_fallbacks(call, wanted);
 }
 

@@ -11,6 +11,7 @@
 #include "route/serve/model/routing/capacity.h"
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/sample.h"
+#include "route/serve/request/allowed.h"
 #include "route/serve/request/own_credential.h"
 
 /* ---- the caller's own credential ---- */
@@ -79,6 +80,15 @@ static uint64_t seed_of(const struct ulid *id)
 	return seed;
 }
 
+static enum receipt_verdict judge(void *context, struct candidate *candidate)
+{
+	const struct model_call *call = context;
+
+	if (!request_allows_deployment(call->request, candidate->model, candidate->deployment))
+		return VERDICT_NOT_ALLOWED;
+	return fitness_judge(context, candidate);
+}
+
 static inline struct plan_request plan_request_of(struct model_call *call)
 {
 	const struct request *request = call->request;
@@ -100,7 +110,7 @@ static inline struct plan_request plan_request_of(struct model_call *call)
 		.max_wait_ns = capacity_max_wait_ns(call),
 		.conversation = slice_of(messages.data, MIN(messages.size, AFFINITY_PROMPT_BYTES)),
 		.provider_ranks = call->body.survey.provider_ranks,
-		.judge = fitness_judge,
+		.judge = judge,
 		.context = call,
 	};
 }

@@ -29,6 +29,11 @@ void auto_fill_receipt(struct model_call *call); /* call after the tried candida
 enum call_step plan_named(struct model_call *call, const struct plan_request *wanted); /* with its fallbacks */
 /* Appends the request's chain, or else the configured fallbacks, to a named model or to the ranked ones. */
 enum call_step plan_fallbacks(struct model_call *call, const struct plan_request *wanted);
+/*
+ * After a failure in a call that a rule's share has taken. If it was the share's model, and the requested one is
+ * still to be tried, it costs that one no attempt, and does not end the call even if it is final.
+ */
+void plan_leave_share(struct model_call *call, const struct candidate *failed, bool is_final);
 void plan_failover(struct model_call *call, const struct plan_request *wanted);
 
 /* stay.c */

@@ -61,6 +61,7 @@ struct call_choice {
 	bool scored, quality_asked;
 	bool simple_sample; /* sample.h */
 	bool is_share;      /* a rule's `percent` has put `model` in the place of the one that was asked for */
+	bool leaves_share;  /* the last failure was that model's: plan_leave_share() */
 	unsigned rule;      /* the number of the rule that applied; 0: none did */
 	uint32_t place;     /* rules_place(); 0: no rule has asked for it */
 	struct score score;

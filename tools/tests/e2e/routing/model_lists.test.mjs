@@ -67,7 +67,8 @@ const tests = {
       ["gpt-4o", IDS.slice(0, 2)],
       ["smart", ["openai/gpt-4o"]],
       ["team-*", IDS.slice(2)],
-      ["team-chat", ["team-chat"]],
+      ["team-chat", IDS.slice(2)],
+      ["o9", IDS.slice(2)],
       ["azure/o9", ["azure/team-chat"]],
     ])
       assert.deepEqual(

@@ -1,33 +1,9 @@
-/*
- * The model index: which model a name means. It is read-only, finds the settings' models by id, alias, provider/model,
- * pr/slug and plain name, and is shared by shards.
- */
-#ifndef ROUTE_ROUTING_DEPLOYMENTS_MODEL_INDEX_H
-#define ROUTE_ROUTING_DEPLOYMENTS_MODEL_INDEX_H
+/* The models that a caller is shown: in the lists of each API, and as suggestions for a wrong name. */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_MODEL_LISTING_H
+#define ROUTE_ROUTING_DEPLOYMENTS_MODEL_LISTING_H
 
 #include "core/text.h"
-#include "route/settings/settings.h"
-
-struct model_index;
-
-struct model_index *model_index_make(const struct settings *settings); /* NULL when memory is out */
-void model_index_free(struct model_index *index);
-
-/* NULL when the name means nothing. */
-const struct model_settings *model_index_find(const struct model_index *index, struct slice name);
-
-const struct settings *model_index_settings(const struct model_index *index);
-
-/*
- * How an entry of a list of models is read, where it does not match the model's id. A list that allows is read
- * narrowly, and one that blocks widely. Only an entry without wildcards means provider/model or pr/slug, so that
- * a glob on a provider's name does not take in every model that has one deployment there.
- *
- * The first is true if a request could reach the model by a name that the entry matches. The second is true also where
- * another model has taken that name, unless the entry is that model's very id.
- */
-bool model_index_entry_reaches(const struct model_index *index, const char *entry, const struct model_settings *model);
-bool model_index_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model);
+#include "route/settings/model_index.h"
 
 /* Who asks for models. NULL does not restrict them. */
 struct model_index_viewer {
