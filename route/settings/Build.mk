@@ -12,4 +12,4 @@ test-y += aws_regions_test proxy_test safety_test webhook_rule_test
 obj-y += callers.o otlp.o
 obj-y += aws_profile.o aws_regions.o small_file.o
 obj-y += projects.o table_projects.o
-obj-y += written.o
+obj-y += period.o written.o

@@ -70,6 +70,9 @@ static int read_provider(struct reconcile_account *account, struct client *clien
 	provider = find_provider(client, account->provider);
 	if (provider == JSON_NONE)
 		return refuse_provider(client, account, "does not exist");
+	if (account->bill && (client_has_text(client, provider, "kind", "gemini") ||
+				     client_has_text(client, provider, "kind", "vertex")))
+		account->usual_zone = "America/Los_Angeles"; /* as in all reports of Google's Cloud Billing */
 	if (account->bill)
 		return CLI_DONE;
 	account->form = form_of(client, provider);

@@ -10,6 +10,7 @@
 struct reconcile_account {
 	const char *provider;           /* its name at the gateway */
 	const char *credential;         /* NULL: all of the provider's */
+	const char *usual_zone;         /* of its bills' days; NULL: UTC */
 	const struct bill_layout *bill; /* NULL: the provider's reports are read, with the members below */
 	const char *part;               /* the provider's project or workspace; NULL: the whole organisation */
 	const struct report_form *form;

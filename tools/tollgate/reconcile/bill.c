@@ -1,8 +1,8 @@
 /*
  * The rows are read twice: first to learn how they write dates and numbers, and then to add them up.
  *
- * The rows of a day are added up, and a total that matches its rows is left out. The file may have commas, semicolons
- * or tabs, and a title above its header. Only the cells that are read have to be in UTF-8.
+ * The rows of a day are added up, and a total that matches its rows is left out, as is a tax without a day. The file
+ * may have commas, semicolons or tabs, and a title above its header. Only the cells that are read have to be in UTF-8.
  */
 #include "tools/tollgate/reconcile/bill.h"
 
@@ -10,6 +10,7 @@
 #include "core/text.h"
 #include "tools/tollgate/reconcile/cells.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -41,11 +42,12 @@ struct bill {
 	struct sheet sheet;
 	struct sheet_row row;
 	struct readings day, usd; /* of that row */
-	bool is_total;
+	bool is_total, is_tax;    /* neither has a day */
 	struct convention order, mark;
 	int64_t first_days[DATE_ORDERS], last_days[DATE_ORDERS];
 	unsigned day_rows, zoned_midnights, first_line, first_count; /* of cells in that line */
 	unsigned rows_of_firsts, long_rows;                          /* of a month's first day; of several days */
+	unsigned orders_of_row;                                      /* that fit all dates of the first row */
 	struct run all, since_total;
 	unsigned top_total_line; /* of a total above the rows; 0: none */
 	int64_t top_total_nusd;
@@ -88,7 +90,19 @@ static bool is_zero(const struct readings *usd)
 	return usd->valid && !usd->values[__builtin_ctz(usd->valid)];
 }
 
-/* A sum that a spreadsheet has made may have no label. Google's reports end with a sum of taxes, which is mostly 0. */
+/* Google's reports end with a sum of taxes. */
+static bool is_tax(const struct bill *bill)
+{
+	static const char *const words[] = {"tax", "taxes", "vat", nullptr};
+	const struct slice day = day_cell(bill);
+
+	for (unsigned i = 0; i < bill->row.count; i++)
+		if (cell_is_words(bill->row.cells[i], words))
+			return !day.size || cell_is_words(day, words);
+	return false;
+}
+
+/* A sum that a spreadsheet has made may have no label. */
 static bool is_total(const struct bill *bill)
 {
 	bool has_text = false;
@@ -144,9 +158,10 @@ static bool read_row(struct bill *bill)
 	if (!check_cells(bill) || !bill_check_utf8(bill->arguments, bill->row.start.line, day) ||
 		!bill_check_utf8(bill->arguments, bill->row.start.line, usd))
 		return false;
-	bill->day = cell_day(day);
+	bill->day = cell_day(day, &bill->comparison->zone);
 	bill->usd = cell_usd(usd.size ? usd : SLICE("0"));
-	bill->is_total = is_total(bill);
+	bill->is_tax = is_tax(bill);
+	bill->is_total = bill->is_tax || is_total(bill);
 	if (!bill->usd.valid && cell_has_other_currency(usd))
 		return REFUSE(bill, "\"%.*s\" is in another currency (" EXPECTED_USD ")", CELL_ARGUMENTS(usd));
 	if (!bill->day.valid && !bill->is_total && cell_usd(day).valid)
@@ -218,14 +233,30 @@ static bool choose_convention(const struct bill *bill, struct convention *c)
 	return true;
 }
 
+/* Azure's rows also have the end of their billing period, which tells the order in a month's first twelve days. */
+static unsigned orders_of_row(const struct bill *bill)
+{
+	unsigned orders = (1u << DATE_ORDERS) - 1;
+
+	for (unsigned i = 0; i < bill->row.count; i++) {
+		unsigned valid = cell_day(bill->row.cells[i], &bill->comparison->zone).valid;
+
+		orders &= valid ? valid : orders;
+	}
+	return orders;
+}
+
 static bool survey_row(struct bill *bill)
 {
 	if (!narrow(bill, &bill->mark, &bill->usd, usd_cell(bill)))
 		return false;
 	if (bill->is_total)
 		return true;
-	if (!bill->day_rows++)
+	if (!bill->day_rows++) {
 		bill->first_line = bill->row.start.line;
+		bill->orders_of_row = orders_of_row(bill);
+	}
+	bill->comparison->bill_has_times |= bill->day.has_time;
 	bill->zoned_midnights += bill->day.is_zoned_midnight;
 	for (enum date_order order = 0; order < DATE_ORDERS; order++) {
 		int64_t day = bill->day.values[order];
@@ -249,8 +280,10 @@ static bool survey(struct bill *bill)
 			"no row follows this header (expected rows with a day and USD)");
 	if (bill->zoned_midnights == bill->day_rows)
 		return bill_refuse(bill->arguments, bill->first_line,
-			"its days begin at midnight in another time zone, and those of receipts in UTC (expected an export "
-			"in UTC or by the hour; to compare the days as they are, remove the times)");
+			"its days begin at midnight in another time zone than %s (expected that zone in --time-zone)",
+			c->zone_name ? c->zone_name : "UTC");
+	if (bill->order.fitting & bill->orders_of_row)
+		bill->order.fitting &= bill->orders_of_row;
 	if (!choose_convention(bill, &bill->order) || !choose_convention(bill, &bill->mark))
 		return false;
 	c->first_day = (uint32_t)bill->first_days[bill->order.chosen];
@@ -291,7 +324,8 @@ static bool check_total(struct bill *bill, int64_t nusd)
 	if (!bill->all.count && !bill->top_total_line) {
 		bill->top_total_line = bill->row.start.line;
 		bill->top_total_nusd = nusd;
-	} else if (!is_sum_of(&bill->since_total, nusd) && !is_sum_of(&bill->all, nusd)) {
+	} else if (!is_sum_of(&bill->since_total, nusd) && !is_sum_of(&bill->all, nusd) &&
+		   !is_sum_of(&(struct run){bill->all.nusd + bill->comparison->tax_nusd, bill->all.count}, nusd)) {
 		return refuse_total(bill, bill->row.start.line, nusd);
 	}
 	bill->since_total = (struct run){0};
@@ -300,7 +334,7 @@ static bool check_total(struct bill *bill, int64_t nusd)
 
 static void note_span(struct bill *bill)
 {
-	const struct readings end = cell_day(sheet_cell(&bill->row, bill->layout->end_column));
+	const struct readings end = cell_day(sheet_cell(&bill->row, bill->layout->end_column), &bill->comparison->zone);
 	const unsigned order = bill->order.chosen;
 
 	bill->rows_of_firsts += civil_date((uint32_t)bill->day.values[order]).day == 1;
@@ -326,6 +360,9 @@ static bool add_row(struct bill *bill)
 	int64_t nusd = bill->usd.values[bill->mark.chosen];
 	struct comparison *c = bill->comparison;
 
+	if (bill->is_tax)
+		return (!ckd_add(&c->volume, c->volume, llabs(nusd)) && !ckd_add(&c->tax_nusd, c->tax_nusd, nusd)) ||
+		       REFUSE(bill, "the tax is too large to add up (expected USD)");
 	if (bill->is_total)
 		return !nusd || check_total(bill, nusd);
 	note_span(bill);

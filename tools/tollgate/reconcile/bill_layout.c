@@ -4,6 +4,7 @@
 #include "tools/tollgate/cli/terminal.h"
 #include "tools/tollgate/reconcile/cells.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -70,7 +71,27 @@ static bool names_usage_end(struct slice name)
 		WORDS("usageenddate", "usageendtime", "enddate", "endtime", "chargeperiodend", "lineitemusageenddate"));
 }
 
+/* The column with what was billed in a standard export. A usual name counts only beside a column of that export's. */
+static const struct {
+	const char *name;
+	const char *const *beside;
+} billed_columns[] = {
+	{"costusd", WORDS("listpriceusd")},                                      /* Anthropic's console */
+	{"lineitemunblendedcost", nullptr},                                      /* AWS's CUR, in both versions */
+	{"billedcost", WORDS("effectivecost", "listcost", "chargeperiodstart")}, /* FOCUS */
+	{"costinusd", nullptr},                                                  /* Azure's customer agreement */
+	{"costinbillingcurrency", nullptr}, /* its enterprise agreement, in both versions */
+	{"cost", WORDS("costallocationrulename", "metercategory", "meterid")},
+	{"subtotal", WORDS("unroundedsubtotal", "servicedescription",
+			     "skudescription")}, /* Google; its cost is before savings */
+};
+
 /* ---- the header ---- */
+
+static bool is_date(struct slice cell)
+{
+	return cell_day(cell, &(struct zone){}).valid;
+}
 
 struct finding {
 	const struct arguments *arguments;
@@ -95,7 +116,7 @@ static bool take_header(struct finding *f)
 	for (unsigned i = 0; i < f->row.count; i++) {
 		struct slice name = f->row.cells[i];
 
-		if (cell_usd(name).valid || cell_day(name).valid)
+		if (cell_usd(name).valid || is_date(name))
 			return false;
 		is_amount[i] =
 			argument(f->arguments, "usd-column") ? is_given(f, "usd-column", name) : names_amount(name);
@@ -113,7 +134,7 @@ static bool take_data(struct finding *f)
 	bool has_day = false, has_amount = false;
 
 	for (unsigned i = 0; i < f->row.count; i++) {
-		bool is_day = cell_day(f->row.cells[i]).valid, is_number = cell_usd(f->row.cells[i]).valid;
+		bool is_day = is_date(f->row.cells[i]), is_number = cell_usd(f->row.cells[i]).valid;
 
 		f->has_date[i] = is_day && !is_number;
 		has_day |= is_day && !f->is_amount[i];
@@ -172,6 +193,55 @@ static bool choose(
 		SLICE_ARGUMENTS(names));
 }
 
+static bool has_column(const struct finding *f, const char *const *names)
+{
+	for (unsigned i = 0; i < f->row.count; i++)
+		if (cell_is_words(f->row.cells[i], names))
+			return true;
+	return false;
+}
+
+static bool choose_billed_column(struct finding *f)
+{
+	for (size_t known = 0; known < countof(billed_columns); known++) {
+		unsigned count = 0;
+
+		for (unsigned i = 0; i < f->row.count; i++)
+			if (f->is_amount[i] && cell_is_words(f->row.cells[i], WORDS(billed_columns[known].name))) {
+				f->layout->usd_column = i;
+				count++;
+			}
+		if (count == 1 && (!billed_columns[known].beside || has_column(f, billed_columns[known].beside)))
+			return true;
+	}
+	return false;
+}
+
+/* A column without a digit has no amounts, whatever its name is. The header is the current row again afterwards. */
+static void drop_columns_of_text(struct finding *f)
+{
+	bool has_digit[SHEET_COLUMNS_MAX] = {false};
+	unsigned unused;
+
+	while (sheet_next(f->sheet, &f->row))
+		for (unsigned i = 0; i < f->row.count; i++)
+			for (size_t at = 0; f->is_amount[i] && !has_digit[i] && at < f->row.cells[i].size; at++)
+				has_digit[i] = isdigit((unsigned char)f->row.cells[i].data[at]);
+	sheet_seek(f->sheet, f->layout->header, f->layout->separator, true);
+	sheet_next(f->sheet, &f->row);
+	if (count_marked(f, has_digit, NULL, &unused))
+		memcpy(f->is_amount, has_digit, sizeof(has_digit));
+}
+
+static bool choose_usd_column(struct finding *f)
+{
+	if (choose_billed_column(f))
+		return true;
+	if (count_marked(f, f->is_amount, NULL, &f->layout->usd_column) > 1)
+		drop_columns_of_text(f);
+	return choose(f, "usd-column", f->is_amount, names_usd, &f->layout->usd_column);
+}
+
 static bool choose_columns(struct finding *f)
 {
 	struct bill_layout *layout = f->layout;
@@ -188,7 +258,7 @@ static bool choose_columns(struct finding *f)
 	if (!choose(f, "day-column", f->is_day, names_usage_day, &layout->day_column))
 		return false;
 	f->is_amount[layout->day_column] = false;
-	if (!choose(f, "usd-column", f->is_amount, names_usd, &layout->usd_column))
+	if (!choose_usd_column(f))
 		return false;
 	if (!count_marked(f, f->has_date, names_usage_end, &layout->end_column))
 		layout->end_column = layout->day_column;

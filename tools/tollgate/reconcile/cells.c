@@ -148,12 +148,18 @@ static bool take_number(struct slice *rest, size_t digits_max, uint64_t most, ui
 	return slice_decimal(take_any(rest, DIGITS), digits_max, number) && *number <= most;
 }
 
-static bool read_offset(struct slice rest, int64_t *ahead_s)
+struct time_of_day {
+	int64_t local_s, ahead_s;
+	bool has_offset;
+};
+
+static bool read_offset(struct slice rest, struct time_of_day *time)
 {
 	uint64_t hours, minutes = 0;
 	int sign;
 
 	take_any(&rest, " ");
+	time->has_offset = rest.size;
 	if (!take(&rest, "UTC") && !take(&rest, "GMT"))
 		take(&rest, "Z");
 	if (!rest.size)
@@ -161,13 +167,13 @@ static bool read_offset(struct slice rest, int64_t *ahead_s)
 	sign = take(&rest, "-") ? -1 : take(&rest, "+");
 	if (!sign || !take_number(&rest, 4, 1400, &hours) || (take(&rest, ":") && !take_number(&rest, 2, 59, &minutes)))
 		return false;
-	*ahead_s =
+	time->ahead_s =
 		sign * (int64_t)(hours < 15 ? hours * HOUR_S + minutes * 60 : hours / 100 * HOUR_S + hours % 100 * 60);
 	return slice_is_among(slice_trim(rest), (const char *const[]){"", "UTC", NULL});
 }
 
 /* What follows a date: nothing, or a time of that day, which may have an offset. */
-static bool read_time_of_day(struct slice rest, int64_t *local_s, int64_t *ahead_s)
+static bool read_time_of_day(struct slice rest, struct time_of_day *time)
 {
 	uint64_t hour, minute;
 	bool is_pm;
@@ -182,52 +188,67 @@ static bool read_time_of_day(struct slice rest, int64_t *local_s, int64_t *ahead
 	is_pm = take(&rest, "PM");
 	if (is_pm || take(&rest, "AM"))
 		hour = hour % 12 + (is_pm ? 12 : 0);
-	*local_s = (int64_t)(hour * HOUR_S + minute * 60);
-	return read_offset(rest, ahead_s);
+	time->local_s = (int64_t)(hour * HOUR_S + minute * 60);
+	return read_offset(rest, time);
+}
+
+static void set_day(
+	struct readings *days, enum date_order order, int64_t day, struct time_of_day time, const struct zone *zone)
+{
+	const int64_t unix_s = day * DAY_S + time.local_s - time.ahead_s;
+	const int64_t ahead_s = time.has_offset ? zone_ahead_s(zone, unix_s) : 0;
+
+	if (day < 0)
+		return;
+	days->valid |= 1u << order;
+	days->values[order] = (unix_s + ahead_s) / DAY_S;
+	days->has_time = time.has_offset || time.local_s;
+	days->is_zoned_midnight |= ahead_s != time.ahead_s && !time.local_s;
 }
 
 /* Digits alone are a day such as 20260131, or Unix time in seconds or milliseconds. */
-static struct readings day_of_digits(uint64_t number, size_t digits)
+static struct readings day_of_digits(uint64_t number, size_t digits, const struct zone *zone)
 {
-	int64_t day = digits == 10 ? (int64_t)number / DAY_S : digits == 13 ? (int64_t)number / 1000 / DAY_S : -1;
+	const int64_t unix_s = digits == 10 ? (int64_t)number : digits == 13 ? (int64_t)number / 1000 : 0;
+	const struct time_of_day time = {.local_s = unix_s % DAY_S, .has_offset = unix_s != 0};
+	int64_t day = unix_s / DAY_S;
+	struct readings days = {0};
 
 	if (digits == 8)
 		day = day_of((struct date_part){number / 10000, 4}, (struct date_part){number / 100 % 100, 2},
 			(struct date_part){number % 100, 2});
 	if (day < civil_days(FIRST_YEAR, 1, 1) || day > civil_days(LAST_YEAR, 12, 31))
-		return (struct readings){0};
-	return (struct readings){.valid = (1u << DATE_ORDERS) - 1, .values = {day, day, day}};
+		return days;
+	for (enum date_order order = 0; order < DATE_ORDERS; order++)
+		set_day(&days, order, day, time, zone);
+	return days;
 }
 
-struct readings cell_day(struct slice cell)
+struct readings cell_day(struct slice cell, const struct zone *zone)
 {
 	char memory[CELL_BYTES];
 	struct slice rest = plain(cell, text_over(memory, sizeof(memory)));
 	struct readings days = {0};
-	int64_t local_s = 0, ahead_s = 0;
+	struct time_of_day time = {0};
 	struct date_part parts[3];
 	uint64_t number;
 
 	if (slice_decimal(rest, 13, &number))
-		return day_of_digits(number, rest.size);
+		return day_of_digits(number, rest.size, zone);
 	for (unsigned i = 0; i < 3; i++)
 		if ((i && !take_any(&rest, "-/., ").size) || !take_date_part(&rest, &parts[i]))
 			return days;
-	if (!read_time_of_day(rest, &local_s, &ahead_s))
+	if (!read_time_of_day(rest, &time))
 		return days;
-	days.is_zoned_midnight = ahead_s && !local_s;
-	days.values[ORDER_DMY] = day_of(parts[2], parts[1], parts[0]);
-	days.values[ORDER_MDY] = day_of(parts[2], parts[0], parts[1]);
-	days.values[ORDER_YMD] = day_of(parts[0], parts[1], parts[2]);
-	for (enum date_order order = 0; order < DATE_ORDERS; order++) {
-		days.valid |= (unsigned)(days.values[order] >= 0) << order;
-		days.values[order] = (days.values[order] * DAY_S + local_s - ahead_s) / DAY_S;
-	}
+	set_day(&days, ORDER_DMY, day_of(parts[2], parts[1], parts[0]), time, zone);
+	set_day(&days, ORDER_MDY, day_of(parts[2], parts[0], parts[1]), time, zone);
+	set_day(&days, ORDER_YMD, day_of(parts[0], parts[1], parts[2]), time, zone);
 	/* A whole year at the start, or a month's name, leaves no doubt. Excel's 12-Jan-26 has the day first. */
 	if (days.valid && (parts[0].digits == 4 || !parts[0].digits || !parts[1].digits)) {
 		int64_t day = days.values[__builtin_ctz(days.valid)];
 
-		return (struct readings){(1u << DATE_ORDERS) - 1, {day, day, day}, days.is_zoned_midnight};
+		return (struct readings){
+			(1u << DATE_ORDERS) - 1, {day, day, day}, days.has_time, days.is_zoned_midnight};
 	}
 	return days;
 }

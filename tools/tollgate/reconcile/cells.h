@@ -5,18 +5,20 @@
 #ifndef TOOLS_TOLLGATE_RECONCILE_CELLS_H
 #define TOOLS_TOLLGATE_RECONCILE_CELLS_H
 
-#include "core/slice.h"
+#include "core/zone.h"
 
 enum date_order { ORDER_DMY, ORDER_MDY, ORDER_YMD, DATE_ORDERS };
 enum decimal_mark { MARK_POINT, MARK_COMMA, DECIMAL_MARKS };
 
 struct readings {
 	unsigned valid;              /* a bit for each order or mark in which the cell is valid */
-	int64_t values[DATE_ORDERS]; /* days since 1970 in UTC, or nano-USD */
-	bool is_zoned_midnight;      /* it is midnight in another zone than UTC */
+	int64_t values[DATE_ORDERS]; /* days since 1970, or nano-USD */
+	bool has_time;               /* it says more than a day */
+	bool is_zoned_midnight;      /* it is midnight in another zone */
 };
 
-struct readings cell_day(struct slice cell);
+/* A time with an offset, or in Unix's count, gives the day in `zone`. Any other is in that zone already. */
+struct readings cell_day(struct slice cell, const struct zone *zone);
 struct readings cell_usd(struct slice cell);
 
 bool cell_has_word(struct slice cell, const char *const *words); /* in any case; "CostUSD" has two words */

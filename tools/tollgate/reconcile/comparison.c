@@ -1,8 +1,10 @@
 #include "tools/tollgate/reconcile/comparison.h"
 
 #include "core/array.h"
+#include "core/clock.h"
 #include "core/text.h"
 #include "route/providers/catalog/model_names.h"
+#include "store/search/edges.h"
 
 #include <stdckdint.h>
 #include <stdio.h>
@@ -15,6 +17,12 @@ bool comparison_allocate(struct comparison *c)
 	return c->days != NULL;
 }
 
+bool comparison_set_zone(struct comparison *c, const char *name)
+{
+	c->zone_name = name;
+	return zone_load(slice_of_string(name), &c->zone) == 0;
+}
+
 void comparison_fini(struct comparison *c)
 {
 	for (uint32_t i = 0; c->days && i < c->day_count; i++)
@@ -24,18 +32,34 @@ void comparison_fini(struct comparison *c)
 
 struct day *comparison_day(struct comparison *c, uint64_t unix_s)
 {
-	uint64_t day = unix_s / DAY_S;
+	uint64_t day = (unix_s + (uint64_t)zone_ahead_s(&c->zone, (int64_t)unix_s)) / DAY_S;
 
 	return day >= c->first_day && day - c->first_day < c->day_count ? &c->days[day - c->first_day] : NULL;
 }
 
-const char *comparison_day_text(const struct comparison *c, uint32_t index, char text[static DAY_TEXT_BYTES])
+static const char *day_text(uint64_t day, char text[static DAY_TEXT_BYTES])
 {
-	time_t unix_s = (time_t)(c->first_day + index) * DAY_S;
+	time_t unix_s = (time_t)day * DAY_S;
 	struct tm date;
 
 	strftime(text, DAY_TEXT_BYTES, "%Y-%m-%d", gmtime_r(&unix_s, &date));
 	return text;
+}
+
+const char *comparison_day_text(const struct comparison *c, uint32_t index, char text[static DAY_TEXT_BYTES])
+{
+	return day_text(c->first_day + index, text);
+}
+
+struct utc_days comparison_utc_days(const struct comparison *c)
+{
+	const uint64_t last_day = (edges_day_start_ns(&c->zone, c->first_day + c->day_count) - 1) / NS_PER_DAY;
+	struct utc_days days;
+
+	day_text(edges_day_start_ns(&c->zone, c->first_day) / NS_PER_DAY, days.first);
+	day_text(last_day, days.last);
+	day_text(last_day + 1, days.after);
+	return days;
 }
 
 static bool add_exactly(struct comparison *c, int64_t *sum, int64_t value)

@@ -2,7 +2,7 @@
 #ifndef TOOLS_TOLLGATE_RECONCILE_COMPARISON_H
 #define TOOLS_TOLLGATE_RECONCILE_COMPARISON_H
 
-#include "core/slice.h"
+#include "core/zone.h"
 
 enum side { SIDE_PROVIDER, SIDE_RECEIPTS, SIDES };
 enum reconcile_token_kind { TOKENS_PROMPT, TOKENS_CACHED /* a part of the prompt */, TOKENS_COMPLETION, TOKEN_KINDS };
@@ -28,6 +28,8 @@ struct doubt {
 
 struct comparison {
 	uint32_t first_day, day_count; /* days since 1970 */
+	struct zone zone;              /* of those days */
+	const char *zone_name;         /* NULL: UTC */
 	int64_t tolerance_ppm;
 	struct day *days;
 	int64_t nusd[SIDES];
@@ -36,14 +38,22 @@ struct comparison {
 	struct doubt incomplete, mixed, free_tokens;
 	uint64_t account_count, expired_count;      /* of receipts */
 	unsigned empty_row_count, first_empty_line; /* of a bill's rows that have a day but no amount */
-	bool lacks_nodes;
+	int64_t tax_nusd;                           /* of a bill's rows without a day, which are left out */
+	bool bill_has_times, lacks_nodes;
 };
 
-bool comparison_allocate(struct comparison *c); /* for day_count days; false when out of memory */
+bool comparison_allocate(struct comparison *c);                   /* for day_count days; false when out of memory */
+bool comparison_set_zone(struct comparison *c, const char *name); /* false: this machine has no such zone */
 void comparison_fini(struct comparison *c);
 
 struct day *comparison_day(struct comparison *c, uint64_t unix_s); /* NULL: outside the range */
 const char *comparison_day_text(const struct comparison *c, uint32_t index, char text[static DAY_TEXT_BYTES]);
+
+/* The days in UTC that cover the range, for the gateway, whose totals know no others. */
+struct utc_days {
+	char first[DAY_TEXT_BYTES], last[DAY_TEXT_BYTES], after[DAY_TEXT_BYTES];
+};
+struct utc_days comparison_utc_days(const struct comparison *c);
 
 /* A model's dated names share its row. Both return false if memory is out or a sum would overflow. */
 bool comparison_add_usd(struct comparison *c, struct day *day, enum side side, int64_t nusd);

@@ -24,6 +24,11 @@ static const char *tolerance_text(const struct comparison *c, char memory[static
 	return memory;
 }
 
+static const char *zone_text(const struct comparison *c)
+{
+	return c->zone_name ? c->zone_name : "UTC";
+}
+
 static bool has_figures(const struct day *day)
 {
 	return day->nusd[SIDE_PROVIDER] || day->nusd[SIDE_RECEIPTS] || day->row_count;
@@ -98,8 +103,12 @@ static void note_causes(const struct reconcile_account *account, const struct co
 static void note_bill_causes(const struct reconcile_account *account, const struct comparison *c, struct text *notes)
 {
 	bool has_more[SIDES] = {false};
+	char usd[NUMBER_BYTES];
 
 	find_excess(c, has_more);
+	if (c->tax_nusd)
+		text_format(
+			notes, "The bill's tax of %s USD has no day, and is left out.\n", usd_text(c->tax_nusd, usd));
 	if (c->empty_row_count)
 		text_format(notes, "Rows of the bill without an amount, which count as 0: %u, the first in line %u.\n",
 			c->empty_row_count, c->first_empty_line);
@@ -114,7 +123,9 @@ static void note_bill_causes(const struct reconcile_account *account, const stru
 		text_literal(notes,
 			"Credits, a discount that the prices lack or calls of another account explain a higher figure in the receipts.\n");
 	if (has_more[SIDE_PROVIDER] && has_more[SIDE_RECEIPTS])
-		text_literal(notes, "The receipts' days are those of UTC, and a bill may have others.\n");
+		text_format(notes,
+			"The receipts' days are those of %s. If the bill has others, give its --time-zone.\n",
+			zone_text(c));
 }
 
 static void note_doubt(const struct doubt *doubt, const char *what, struct text *notes)
@@ -249,8 +260,8 @@ bool print_comparison(const struct reconcile_account *account, const struct comp
 	struct text notes = text_over(memory, sizeof(memory));
 
 	if (account->bill)
-		terminal_format_line(stdout, "The bill's columns are \"%s\" and \"%s\".", account->bill->day_name,
-			account->bill->usd_name);
+		terminal_format_line(stdout, "The bill's columns are \"%s\" and \"%s\", and its days are those of %s.",
+			account->bill->day_name, account->bill->usd_name, zone_text(c));
 	if ((!account->bill && !print_table(c, token_columns, add_token_rows)) ||
 		!print_table(c, usd_columns, add_usd_rows))
 		return false;
@@ -344,6 +355,8 @@ void print_comparison_json(const struct reconcile_account *account, const struct
 		json_put_string(&json, "credential", account->credential);
 	json_put_string(&json, "since", comparison_day_text(c, 0, day));
 	json_put_string(&json, "until", comparison_day_text(c, c->day_count - 1, day));
+	if (account->bill)
+		json_put_string(&json, "time_zone", zone_text(c));
 	json_put_usd(&json, "provider_usd", c->nusd[SIDE_PROVIDER]);
 	json_put_usd(&json, "receipts_usd", c->nusd[SIDE_RECEIPTS]);
 	json_put_usd(&json, "difference_usd", comparison_difference_nusd(c));

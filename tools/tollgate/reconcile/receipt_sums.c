@@ -121,7 +121,6 @@ static bool add_receipt(struct summing *s, struct day *day, int64_t nusd)
 	bool at_account = is_at_account(s, execution);
 	struct comparison *c = s->comparison;
 
-	s->receipt_count += is_at_provider(s, execution);
 	if (slice_is_among(field(s, "cache.status"), hits))
 		return true;
 	add_doubt(&c->mixed, is_mixed(s, at_account), nusd);
@@ -149,6 +148,7 @@ static bool read_line(struct summing *s)
 		return client_fail(
 			s->client, "%.100s did not respond with receipts; is it a tollgate?", s->client->url);
 	s->line_bytes = 0;
+	s->receipt_count += is_at_provider(s, client_find(s->client, 0, "execution"));
 	day = comparison_day(s->comparison, wall_ns / NS_PER_S);
 	return !day || add_receipt(s, day, nusd);
 }
@@ -180,10 +180,8 @@ static bool take_lines(void *context, const char *bytes, size_t size)
 /* There is no filter by provider: that is the one tried last, and an earlier attempt may have been at ours. */
 static bool read_receipts(struct summing *s)
 {
-	char since[DAY_TEXT_BYTES], until[DAY_TEXT_BYTES];
-	const struct client_filter filters[] = {{"format", "jsonl"},
-		{"since", comparison_day_text(s->comparison, 0, since)},
-		{"until", comparison_day_text(s->comparison, s->comparison->day_count, until)}, {0}};
+	const struct utc_days days = comparison_utc_days(s->comparison);
+	const struct client_filter filters[] = {{"format", "jsonl"}, {"since", days.first}, {"until", days.after}, {0}};
 	bool good = client_stream(s->client, "/admin/receipts", filters, take_lines, s) && !s->failed;
 
 	s->comparison->lacks_nodes |= s->client->answer.incomplete;
@@ -194,9 +192,9 @@ static bool read_receipts(struct summing *s)
 /* The running totals also count the receipts that have expired. */
 static bool count_requests(const struct summing *s, uint64_t *count)
 {
-	char from[DAY_TEXT_BYTES], to[DAY_TEXT_BYTES], cursor[CLIENT_CURSOR_BYTES] = "";
-	const struct client_filter filters[] = {{"from", comparison_day_text(s->comparison, 0, from)},
-		{"to", comparison_day_text(s->comparison, s->comparison->day_count - 1, to)}, {0}};
+	const struct utc_days days = comparison_utc_days(s->comparison);
+	const struct client_filter filters[] = {{"from", days.first}, {"to", days.last}, {0}};
+	char cursor[CLIENT_CURSOR_BYTES] = "";
 	struct client *client = s->client;
 
 	do {

@@ -1,7 +1,7 @@
 /* `tollgate reconcile`: the receipts beside OpenAI's or Anthropic's own reports, or beside any provider's bill. */
 #include "core/clock.h"
 #include "core/decimal.h"
-#include "route/settings/text.h"
+#include "route/settings/period.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/reconcile/bill.h"
 #include "tools/tollgate/reconcile/print.h"
@@ -12,21 +12,17 @@ static bool read_day(const struct arguments *arguments, const char *option, uint
 {
 	char memory[CLIENT_TIME_BYTES];
 	const char *given;
-	uint64_t wall_ns, unix_s;
+	uint64_t wall_ns;
 
 	if (!client_read_time(arguments, option, memory, &given))
 		return false;
-	if (given == memory && slice_decimal(slice_of_string(given), 10, &unix_s)) {
-		*day = (uint32_t)(unix_s / DAY_S);
+	if (given == memory && period_read_since(slice_of_string(given), &wall_ns)) {
+		*day = (uint32_t)(wall_ns / NS_PER_DAY);
 		return true;
 	}
-	if (strlen(given) == DAY_TEXT_BYTES - 1 && read_time(slice_of_string(given), &wall_ns) &&
-		wall_ns != UINT64_MAX) {
-		*day = (uint32_t)(wall_ns / NS_PER_S / DAY_S);
-		return true;
-	}
-	usage_error(arguments, "--%s cannot be \"%s\" (expected a day such as 2026-01-31, or an age such as 7d)",
-		option, argument(arguments, option));
+	usage_error(arguments,
+		"--%s cannot be \"%s\" (expected a day such as 2026-01-31, a month, or an age such as 7d)", option,
+		argument(arguments, option));
 	return false;
 }
 
@@ -49,7 +45,7 @@ static int read_range(const struct arguments *arguments, struct comparison *c)
 static int read_options(const struct arguments *arguments, struct bill_layout *bill, struct comparison *c)
 {
 	const char *tolerance = argument(arguments, "tolerance-percent"),
-		   *credential = argument(arguments, "credential");
+		   *credential = argument(arguments, "credential"), *zone = argument(arguments, "time-zone");
 
 	if (credential && (!*credential || strlen(credential) > BILL_NAME_BYTES))
 		return usage_error(
@@ -59,6 +55,10 @@ static int read_options(const struct arguments *arguments, struct bill_layout *b
 		return usage_error(arguments,
 			"--tolerance-percent cannot be \"%s\" (expected a number from 0 to 100, with up to 4 decimals)",
 			tolerance);
+	if (zone && !comparison_set_zone(c, zone))
+		return usage_error(arguments,
+			"--time-zone cannot be \"%.100s\" (expected a zone of /usr/share/zoneinfo, such as Europe/Berlin)",
+			zone);
 	if (bill)
 		return bill_read(arguments, bill, c) ? CLI_DONE : CLI_USAGE;
 	return read_range(arguments, c);
@@ -85,6 +85,11 @@ static int ask(const struct arguments *arguments, const struct bill_layout *bill
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;
 	status = account_open(&account, &client, arguments, bill);
+	if (status == CLI_DONE && account.usual_zone && !comparison->zone_name && !comparison->bill_has_times &&
+		!comparison_set_zone(comparison, account.usual_zone))
+		status = usage_error(arguments,
+			"this provider's days are those of %s, which this machine lacks (expected the package tzdata, or --time-zone)",
+			account.usual_zone);
 	if (status == CLI_DONE)
 		status = compare(&client, &account, comparison);
 	config_memory_fini(&account.memory);
@@ -107,14 +112,14 @@ static int reconcile(const struct arguments *arguments)
 static const struct command_option options[] = {
 	{"provider", "NAME", "a provider of the gateway; without --bill, of kind openai or anthropic",
 		.required = true},
-	{"bill", "FILE", "a CSV of days (UTC) and USD, in place of the reports",
-		.excludes = "since until project workspace"},
+	{"bill", "FILE", "a CSV of days and USD, in place of the reports", .excludes = "since until project workspace"},
 	{"credential", "NAME", "only the receipts of this credential", .needs = "bill"},
+	{"time-zone", "ZONE", "of the bill's days (default: UTC, or Google's)", .needs = "bill"},
 	{"day-column", "NAME", "the bill's column of days, if it is not evident", .needs = "bill"},
 	{"usd-column", "NAME", "its column of USD, likewise", .needs = "bill"},
 	{"date-order", "ORDER", "how to read 01/02/2026", .choices = "dmy mdy ymd", .needs = "bill"},
 	{"decimal-mark", "MARK", "how to read 1.234", .choices = "point comma", .needs = "bill"},
-	{"since", "DAY", .help = "the first day (UTC): 2026-01-31, or 7d ago"},
+	{"since", "DAY", .help = "the first day (UTC), as for `receipts`"},
 	{"until", "DAY", .help = "the last day, which is included"},
 	{"project", "ID", "only this project at OpenAI", .excludes = "workspace"},
 	{"workspace", "ID", .help = "only this workspace at Anthropic, or \"default\""},

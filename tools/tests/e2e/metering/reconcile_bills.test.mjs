@@ -8,13 +8,14 @@ const more = () => `  - name: cloud
     kind: openai_compatible
     base_url: "PROVIDER/openai/v1/"
     credentials: [{ name: prod, api_key: org-proj_prod, models: [one] }, { name: lab, api_key: org-proj_lab, models: [two] }]
+  - { name: google, kind: gemini, base_url: "PROVIDER/google", credentials: [{ api_key: k }] }
 models:
   - { id: one, provider: cloud, upstream_model: gpt-4o, price: { input: 0, output: 100000 } }
   - { id: two, provider: cloud, upstream_model: gpt-4o, price: { input: 0, output: 100000 } }
 `;
 
 async function open(build) {
-  const world = await openReportingWorld(build, (_, provider) => more().replace("PROVIDER", provider));
+  const world = await openReportingWorld(build, (_, provider) => more().replaceAll("PROVIDER", provider));
   world.bill = (content, ...args) => {
     const file = path.join(world.dataDir, "bill.csv");
     fs.writeFileSync(file, content);
@@ -30,9 +31,59 @@ const ansi = (text) => Buffer.from(text.replaceAll("€", "\x80"), "latin1"); //
 const dated = (first, second) => lines("day;usd", `${first};1234.5`, `${second};-0.25`);
 const priced = (first, second) => lines("day;usd", `2026-01-12;${first}`, `2026-01-13;${second}`);
 
+// In a row of an export, DAY and $USD stand for its figures, and 9 for an amount that was not billed.
+const exported = (header, row, days = ["2026-01-12", "2026-01-13"]) =>
+  lines(header, ...["1234.5", "-0.25"].map((usd, i) => row.replaceAll("DAY", days[i]).replace("$USD", usd)));
+const AMERICAN = ["01/12/2026", "01/13/2026"];
+const CUR_ROW = "2026-01-01T00:00:00Z,Usage,DAYT03:00:00Z,DAYT04:00:00Z,9,USD,9,$USD,9,9,9,9,9";
+const AZURE_EA = (cost) =>
+  `BillingPeriodStartDate,BillingPeriodEndDate,Date,MeterCategory,Quantity,EffectivePrice,${cost},BillingCurrency,CostCenter,ChargeType,CostAllocationRuleName`;
+const AZURE_EA_ROW = "01/01/2026,01/31/2026,DAY,Foundry Models,9,9,$USD,USD,4100,Usage,rule 1";
+const GOOGLE = (days) =>
+  lines(
+    "Date,Service description,Service ID,List cost ($),Cost ($),Savings programs ($),Other savings ($),Unrounded subtotal ($),Subtotal ($)",
+    `${days[0]},Vertex AI,C7E2-9256-1C43,1400.00,1300.00,0.00,-65.50,1234.500100,1234.50`,
+    `${days[1]},Gemini API,AEFD-7695-64FA,9.00,9.00,0.00,-9.25,-0.250000,-0.25`,
+  );
+const EXPORTS = [
+  exported(
+    "usage_date_utc,model,workspace,token_type,cost_usd,list_price_usd,cost_type",
+    "DAY,Claude Opus 4.6,Default,output,$USD,9,token",
+  ),
+  exported(
+    "bill/BillingPeriodStartDate,lineItem/LineItemType,lineItem/UsageStartDate,lineItem/UsageEndDate,lineItem/UsageAmount,lineItem/CurrencyCode,lineItem/UnblendedRate,lineItem/UnblendedCost,lineItem/BlendedCost,lineItem/NetUnblendedCost,pricing/publicOnDemandCost,reservation/TotalReservedUnits,discount/TotalDiscount",
+    CUR_ROW,
+  ),
+  exported(
+    "bill_billing_period_start_date,line_item_line_item_type,line_item_usage_start_date,line_item_usage_end_date,line_item_usage_amount,line_item_currency_code,line_item_unblended_rate,line_item_unblended_cost,line_item_blended_cost,line_item_net_unblended_cost,pricing_public_on_demand_cost,reservation_total_reserved_units,discount_total_discount",
+    CUR_ROW,
+  ),
+  exported(
+    "BilledCost,BillingCurrency,BillingPeriodStart,ChargeCategory,ChargeClass,ChargeFrequency,ChargePeriodEnd,ChargePeriodStart,ContractedCost,EffectiveCost,ListCost,x_EffectiveCostInUsd",
+    "$USD,USD,2026-01-01 00:00:00,Usage,NULL,Usage-Based,DAY 23:00:00,DAY 22:00:00,9,9,9,9",
+  ),
+  exported(
+    "billingPeriodEndDate,servicePeriodStartDate,date,meterCategory,chargeType,billingCurrency,pricingCurrency,costInBillingCurrency,costInPricingCurrency,costInUsd,paygCostInBillingCurrency,paygCostInUsd,costAllocationRuleName",
+    "01/31/2026,01/01/2026,DAY,Foundry Models,Usage,EUR,USD,9,9,$USD,9,9,",
+    AMERICAN,
+  ),
+  exported(AZURE_EA("Cost"), AZURE_EA_ROW, AMERICAN),
+  exported(AZURE_EA("CostInBillingCurrency"), AZURE_EA_ROW, AMERICAN),
+  GOOGLE(["2026-01-12", "2026-01-13"]) +
+    lines(
+      ",,,,,,Subtotal,1234.250100,1234.25",
+      ",,,,,,Tax,234.507500,234.51",
+      ",,,,,,Filtered total,1468.757600,1468.76",
+    ),
+];
+
 // Each has 1,234.50 USD on 12 January 2026, and a credit of 0.25 on the next day. Options follow the file.
 const READ = [
   [PLAIN],
+  ...EXPORTS.map((content) => [content]),
+  [lines("day,cost,charge class", "2026-01-12,1234.5,a", "2026-01-13,-0.25,")],
+  [dated("2026-01-12T00:00+01:00", "2026-01-13T00:00+01:00"), "--time-zone=Europe/Berlin"],
+  [dated("2026-01-13T07:59:00Z", "1768291260"), "--time-zone=America/Los_Angeles"],
   [`\ufeff${PLAIN.replaceAll("\n", "\r\n")}`],
   [PLAIN.replaceAll("\n", "\r").trimEnd()],
   [PLAIN.replaceAll(",", "\t")],
@@ -53,7 +104,6 @@ const READ = [
       "2026-01-01T00:00:00Z,2026-01-12T00:00:00Z,2026-01-13T00:00:00Z,1234.5,1,USD",
       "2026-01-01T00:00:00Z,2026-01-13T00:00:00Z,2026-01-14T00:00:00Z,-0.25,1,USD",
     ),
-    "--usd-column=billedcost",
   ],
   [lines("a,b,c", "2026-01-12,2026-03-01,1234.5", "2026-01-13,2026-03-01,-0.25"), "--day-column=a", "--usd-column=c"],
   [
@@ -65,7 +115,6 @@ const READ = [
       ",,,Tax,0.000000,0.00",
       ",,,Filtered total,1234.250000,1234.25",
     ),
-    "--usd-column=Subtotal ($)",
   ],
   [
     lines(
@@ -124,7 +173,11 @@ const REFUSED = [
   [PLAIN, /line 1: no column may have the days/, "--day-column=when"],
   [`${PLAIN}Total,2000\n`, /line 4: .*total of 2000 USD, but the rows add up to 1234.25/],
   [`${PLAIN},19\n`, /line 4: .*give it a day/],
-  [`${PLAIN}Tax,19\n`, /line 4: "Tax" .* is no day/],
+  [`${PLAIN}Support,19\n`, /line 4: "Support" .* is no day/],
+  [lines("day,subtotal,total", "2026-01-12,1,2"), /line 1: several columns/],
+  [lines("day,cost,amount,charge class", "2026-01-12,N/A,2,a", "2026-01-13,1,2,b"), /one of "cost", "amount"\)/],
+  [PLAIN, /--time-zone cannot be "Mars\/Base"/, "--time-zone=Mars/Base"],
+  [dated("1768176000", "1768262400"), /another time zone than Asia\/Tokyo/, "--time-zone=Asia/Tokyo"],
   [`${PLAIN}2026-01-14,1,234.50\n`, /line 4: the header has 2 cells, and this row 3/],
   [`${PLAIN}2026-01-14;1.5\n`, /line 4: the header has 2 cells, and this row 1/],
   [`${PLAIN}\n"2026-01-14,1\n2026-01-15,1\n`, /line 5: a quote/],
@@ -176,6 +229,35 @@ const tests = {
       const { json, stderr } = await world.bill(content, "--json", ...args);
       assert.deepEqual(json && usdOf(json), expected, `${content}\n${stderr}`);
     }
+  },
+
+  async "a bill's days are those of its time zone, which for Google is California's"(world) {
+    await world.goTo("2031-02-02"); // at noon in UTC, when it is the 3rd in Auckland
+    await world.call("one");
+    for (const [zone, day] of [
+      ["Pacific/Auckland", "2031-02-03"],
+      ["UTC", "2031-02-02"],
+    ]) {
+      const { code, json } = await world.bill(lines("day,usd", `${day},7`), "--json", "--time-zone", zone);
+      assert.deepEqual([code, json.receipts_usd, json.time_zone], [0, 7, zone]);
+    }
+    const zoneOf = async (content, ...args) => {
+      const file = path.join(world.dataDir, "google.csv");
+      fs.writeFileSync(file, content);
+      return (await reconcile(world, ["--provider", "google", "--bill", file, "--json", ...args])).json;
+    };
+    const { time_zone, notes } = await zoneOf(EXPORTS.at(-1));
+    assert.deepEqual(
+      [time_zone, notes[0]],
+      ["America/Los_Angeles", "The bill's tax of 234.51 USD has no day, and is left out."],
+    );
+    assert.equal((await zoneOf(PLAIN, "--time-zone", "UTC")).time_zone, "UTC");
+    assert.equal((await zoneOf(dated("2026-01-12 01:00 UTC", "2026-01-13 01:00 UTC"))).time_zone, "UTC");
+  },
+
+  async "Azure's billing period tells the order of a month's first days"(world) {
+    const { json } = await world.bill(exported(AZURE_EA("Cost"), AZURE_EA_ROW, ["01/02/2026", "01/03/2026"]), "--json");
+    assert.deepEqual([json.since, json.until], ["2026-01-02", "2026-01-03"]);
   },
 
   async "options settle what is ambiguous"(world) {
