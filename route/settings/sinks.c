@@ -67,6 +67,7 @@ static const struct schema_field sink_fields[] = {
 		.count_offset = offsetof(struct sink_settings, option_count),
 		.secret = true,
 		.meaning = "Kafka: [librdkafka's properties](receipts.md#kafka) for TLS, SASL and compression."},
+	ROW_BOOL("audit", struct sink_settings, audit, "false", "Sends the [audit log](receipts.md#delivery) too."),
 	ROW_INT("batch_bytes", struct sink_settings, batch_bytes, 1024, 64 << 20, "1048576",
 		"The maximum size of a batch. A larger receipt is sent by itself."),
 	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",

@@ -11,7 +11,7 @@ struct sink_settings {
 	char *name;
 	char *url, *authorization, *ca;
 	char *clickhouse, *table, *region;
-	bool queries;
+	bool audit, queries;
 	struct strings brokers;
 	char *topic;
 	unsigned option_count;

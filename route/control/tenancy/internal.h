@@ -115,7 +115,7 @@ struct tenancy {
 	atomic_uint unsettled;                 /* reloads and jobs that were begun; their senders count up */
 	atomic_uint shards_started;
 	bool running;
-	struct ulid last_id; /* of a tenant or an audit record, which are listed by their ids */
+	struct ulid last_id, last_audit_id; /* of a tenant and of an audit record, which are listed by their ids */
 };
 
 /* The current settings of that id. NULL: none. */

@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "core/pack.h"
+#include "route/outputs/sinks/audit_feed.h"
 #include "route/outputs/sinks/receiver.h"
 #include "store/records.h"
 
@@ -14,21 +15,25 @@
 #define SAVE_NS NS_PER_S /* each save is a sync on the thread that commits receipts */
 
 struct sender {
-	char name[SINK_NAME_BYTES];
+	char name[SINK_NAME_BYTES + sizeof("/audit")];
+	enum sink_feed feed;
+	const struct sink_home *home;
 	struct store *store;
 	struct courier *courier;
 	struct transport *transport;
 	struct sender_metrics *metrics;
 	struct timer timer;
-	uint64_t interval_ns, retry_ns; /* retry_ns 0: the sink is not failing */
-	struct feed_position position;  /* everything before it is confirmed */
+	uint64_t interval_ns, retry_ns;    /* retry_ns 0: the sink is not failing */
+	struct feed_position position;     /* everything before it is confirmed */
+	struct ulid confirmed_id, read_id; /* the audit log's position, and its batch's end */
 	struct feed_batch batch;
 	bool loaded, sending, stopping;
 	bool told_expiry; /* Expiry was logged since the sender last caught up. */
-	/* The position's row: u64 block, u32 index. It is synced after the blocks that it has passed. */
+	/* The position's row: u64 block, u32 index; or an audit record's id. It is synced after the blocks that it has
+	 * passed. */
 	bool unsaved, saving;
 	uint64_t save_after_ns;
-	char row[sizeof(uint64_t) + sizeof(uint32_t)];
+	char row[sizeof(struct ulid)];
 	struct record record;
 	struct records_write write;
 	char lines[]; /* untouched pages take no memory */
@@ -50,7 +55,11 @@ static bool take_position(void *context, struct slice id, struct slice value)
 	struct sender *sender = context;
 	struct unpacker u = unpacker_over(value);
 
-	if (slice_equal(id, sender->record.id) && value.size == sizeof(sender->row)) {
+	if (!slice_equal(id, sender->record.id) || value.size != sender->record.value.size)
+		return false;
+	if (sender->feed == FEED_AUDIT) {
+		memcpy(&sender->confirmed_id, value.data, value.size);
+	} else {
 		sender->position.block = unpack_u64(&u);
 		sender->position.index = unpack_u32(&u);
 	}
@@ -74,8 +83,12 @@ static void save_position(struct sender *sender)
 
 	if (!sender->unsaved || sender->saving || (shard_now_ns(shard) < sender->save_after_ns && !sender->stopping))
 		return;
-	pack_u64(&p, sender->position.block);
-	pack_u32(&p, sender->position.index);
+	if (sender->feed == FEED_AUDIT) {
+		pack_bytes(&p, &sender->confirmed_id, sizeof(sender->confirmed_id));
+	} else {
+		pack_u64(&p, sender->position.block);
+		pack_u32(&p, sender->position.index);
+	}
 	sender->unsaved = false;
 	sender->saving = true;
 	sender->save_after_ns = shard_now_ns(shard) + SAVE_NS;
@@ -115,8 +128,10 @@ static void advance(struct sender *sender)
 	sender->told_expiry = batch->more && (sender->told_expiry || batch->expired_ns);
 	sender->retry_ns = 0;
 	metric_set(&sender->metrics->failing, 0);
-	sender->unsaved |= batch->end.block != sender->position.block || batch->end.index != sender->position.index;
+	sender->unsaved |= batch->count || batch->end.block != sender->position.block ||
+			   batch->end.index != sender->position.index;
 	sender->position = batch->end;
+	sender->confirmed_id = sender->read_id;
 	if (!batch->more)
 		metric_set(&sender->metrics->oldest_ns, 0);
 	metric_add(&sender->metrics->receipts, batch->count);
@@ -148,6 +163,14 @@ static void on_sent(void *owner, const char *failure)
 	save_position(sender);
 }
 
+static int read_batch(struct sender *sender)
+{
+	if (sender->feed == FEED_RECEIPTS)
+		return feed_read(sender->store, sender->position, &sender->batch);
+	sender->read_id = sender->confirmed_id;
+	return audit_feed_read(sender->home, &sender->read_id, &sender->batch);
+}
+
 static void send_next(struct timer *timer)
 {
 	struct sender *sender = container_of(timer, struct sender, timer);
@@ -157,7 +180,7 @@ static void send_next(struct timer *timer)
 	if (!sender->loaded)
 		sender->loaded = records_read(sender->store, RECORDS_SINKS, sender->record.id, false, take_position,
 					 sender) == 0;
-	rc = sender->loaded ? feed_read(sender->store, sender->position, &sender->batch) : -EIO;
+	rc = sender->loaded ? read_batch(sender) : -EIO;
 	if (rc == -EAGAIN) { /* as in a hand-over */
 		wake_in(sender, sender->interval_ns);
 	} else if (rc < 0) {
@@ -173,20 +196,24 @@ static void send_next(struct timer *timer)
 
 /* ---- lifecycle ---- */
 
-struct sender *sender_make(const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
+struct sender *sender_make(
+	const struct sink_settings *settings, enum sink_feed feed, struct sink_home *home, char *why, size_t why_bytes)
 {
 	transport_make *make = settings->clickhouse ? transport_clickhouse_make
 			       : settings->url      ? transport_http_make
 						    : transport_kafka_make;
-	size_t capacity = settings->batch_bytes + FEED_LINE_BYTES_MAX;
+	size_t capacity = settings->batch_bytes +
+			  (feed == FEED_AUDIT ? (size_t)AUDIT_LINE_BYTES_MAX : (size_t)FEED_LINE_BYTES_MAX);
 	struct sender *sender = malloc(sizeof(*sender) + capacity);
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!sender)
 		return NULL;
-	*sender = (struct sender){.store = home->store,
+	*sender = (struct sender){.feed = feed,
+		.home = home,
+		.store = home->store,
 		.courier = home->courier,
-		.transport = make(settings, home, why, why_bytes),
+		.transport = make(settings, feed, home, why, why_bytes),
 		.interval_ns = settings->interval_ns};
 	if (!sender->transport) {
 		free(sender);
@@ -198,10 +225,11 @@ struct sender *sender_make(const struct sink_settings *settings, struct sink_hom
 		.context = sender->transport,
 		.lines = text_over(sender->lines, capacity),
 		.bytes_max = settings->batch_bytes};
-	snprintf(sender->name, sizeof(sender->name), "%s", settings->name);
+	snprintf(sender->name, sizeof(sender->name), "%s%s", settings->name, feed == FEED_AUDIT ? "/audit" : "");
 	sender->record = (struct record){.table = RECORDS_SINKS,
 		.id = slice_of_string(sender->name),
-		.value = slice_of(sender->row, sizeof(sender->row))};
+		.value = slice_of(
+			sender->row, feed == FEED_AUDIT ? sizeof(struct ulid) : sizeof(uint64_t) + sizeof(uint32_t))};
 	timer_init(&sender->timer, send_next);
 	if (settings->brokers.count ||
 		(sender->transport->receiver = receiver_make(settings, home->courier, why, why_bytes)))
@@ -222,14 +250,20 @@ struct receiver *sender_receiver(const struct sender *sender)
 	return sender->transport->receiver;
 }
 
+void sender_metrics_clear(struct sender_metrics *metrics)
+{
+	metric_set(&metrics->receipts, 0);
+	metric_set(&metrics->failures, 0);
+	metric_set(&metrics->failing, 0);
+	metric_set(&metrics->oldest_ns, 0);
+}
+
 void sender_start(struct sender *sender, struct sender_metrics *metrics)
 {
 	assert_on_shard(&sender->courier->shard);
 	assert(!sender->metrics && !sender->stopping); /* a sender runs once */
 	sender->metrics = metrics;
-	metric_set(&metrics->receipts, 0);
-	metric_set(&metrics->failures, 0);
-	metric_set(&metrics->failing, 0);
+	sender_metrics_clear(metrics);
 	wake_in(sender, 0);
 }
 

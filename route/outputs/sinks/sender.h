@@ -1,7 +1,7 @@
 /*
- * The sender of one sink: it reads a batch from the store, sends it until it is confirmed, and then moves its position.
- * The store is its only queue, so a slow or unreachable receiver costs no memory and delays no call. All functions but
- * sender_make() and sender_free() run on the courier's thread.
+ * The sender of one feed to one sink: it reads a batch from the store, sends it until it is confirmed, and then moves
+ * its position. The store is its only queue, so a slow or unreachable receiver costs no memory and delays no call. All
+ * functions but sender_make() and sender_free() run on the courier's thread.
  */
 #ifndef ROUTE_OUTPUTS_SINKS_SENDER_H
 #define ROUTE_OUTPUTS_SINKS_SENDER_H
@@ -17,10 +17,12 @@ struct sender_metrics {
 	metric oldest_ns; /* when the oldest unconfirmed receipt was committed; 0: there is none */
 };
 
-struct sender *sender_make(const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes);
+struct sender *sender_make(
+	const struct sink_settings *settings, enum sink_feed feed, struct sink_home *home, char *why, size_t why_bytes);
 void sender_free(struct sender *sender);                       /* after it has stopped, or if it never started */
 struct receiver *sender_receiver(const struct sender *sender); /* NULL for Kafka */
 
+void sender_metrics_clear(struct sender_metrics *metrics);
 void sender_start(struct sender *sender, struct sender_metrics *metrics);
 
 /* Poll each of these until it returns true. */

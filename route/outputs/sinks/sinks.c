@@ -19,8 +19,9 @@ struct sink_set {
 	struct letter message;
 	struct sinks *sinks;
 	unsigned count;
-	struct sender *list[SINKS_MAX];
-	struct receiver *history; /* of the sink that answers queries; NULL: none does */
+	struct sender *list[SINKS_MAX * SINK_FEEDS];
+	struct sender_metrics *metrics[SINKS_MAX * SINK_FEEDS]; /* of each */
+	struct receiver *history;                               /* of the sink that answers queries; NULL: none does */
 };
 
 struct sinks {
@@ -30,13 +31,30 @@ struct sinks {
 	atomic_bool had_sinks;           /* in any configuration so far */
 	struct timer change;
 	uint64_t change_until_ns, flush_until_ns;
-	struct sender_metrics metrics[SINKS_MAX];
+	struct sender_metrics metrics[SINKS_MAX][SINK_FEEDS];
 };
+
+static bool add_sender(struct sink_set *set, const struct sink_settings *all, unsigned index, enum sink_feed feed,
+	char *why, size_t why_bytes)
+{
+	char cause[256];
+	struct sender *sender = sender_make(&all[index], feed, &set->sinks->home, cause, sizeof(cause));
+
+	if (!sender) {
+		snprintf(why, why_bytes, "receipt_sinks.%s: %s", all[index].name, cause);
+		return false;
+	}
+	if (all[index].queries && feed == FEED_RECEIPTS)
+		set->history = sender_receiver(sender);
+	set->metrics[set->count] = &set->sinks->metrics[index][feed];
+	set->list[set->count++] = sender;
+	return true;
+}
 
 struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *settings, char *why, size_t why_bytes)
 {
 	struct sink_set *set = calloc(1, sizeof(*set));
-	char cause[256];
+	const struct sink_settings *all = settings->telemetry.sinks;
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!set)
@@ -47,17 +65,12 @@ struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *setti
 		free(set);
 		return NULL;
 	}
-	for (; set->count < settings->telemetry.sink_count; set->count++) {
-		const struct sink_settings *sink = &settings->telemetry.sinks[set->count];
-
-		set->list[set->count] = sender_make(sink, &sinks->home, cause, sizeof(cause));
-		if (!set->list[set->count]) {
-			snprintf(why, why_bytes, "receipt_sinks.%s: %s", sink->name, cause);
+	for (unsigned i = 0; i < settings->telemetry.sink_count; i++) {
+		if (!add_sender(set, all, i, FEED_RECEIPTS, why, why_bytes) ||
+			(all[i].audit && !add_sender(set, all, i, FEED_AUDIT, why, why_bytes))) {
 			sink_set_free(set);
 			return NULL;
 		}
-		if (sink->queries)
-			set->history = sender_receiver(set->list[set->count]);
 	}
 	return set;
 }
@@ -94,8 +107,10 @@ static void try_change(struct timer *timer)
 	sink_set_free(sinks->current);
 	sinks->current = sinks->next;
 	sinks->next = NULL;
+	for (unsigned i = 0; i < SINKS_MAX; i++)
+		sender_metrics_clear(&sinks->metrics[i][FEED_AUDIT]); /* that sender may be gone */
 	for (unsigned i = 0; i < sinks->current->count; i++)
-		sender_start(sinks->current->list[i], &sinks->metrics[i]);
+		sender_start(sinks->current->list[i], sinks->current->metrics[i]);
 }
 
 static void on_set(struct letter *message)
@@ -240,33 +255,40 @@ void sinks_ask(struct sinks *sinks, struct history_ask *ask)
 	shard_send(&sinks->home.courier->shard, &ask->message, on_ask, ask->query->shard);
 }
 
-/* ---- metrics ---- */
+/* ---- metrics: each function takes those of a sink's feeds ---- */
 
 static uint64_t receipts_of(const struct sender_metrics *metrics)
 {
-	return metric_get(&metrics->receipts);
+	return metric_get(&metrics[FEED_RECEIPTS].receipts);
 }
 
 static uint64_t failures_of(const struct sender_metrics *metrics)
 {
-	return metric_get(&metrics->failures);
+	return metric_get(&metrics[FEED_RECEIPTS].failures) + metric_get(&metrics[FEED_AUDIT].failures);
 }
 
 static uint64_t lag_s_of(const struct sender_metrics *metrics)
 {
-	uint64_t oldest_ns = metric_get(&metrics->oldest_ns), wall_ns = clock_wall_ns();
+	uint64_t wall_ns = clock_wall_ns(), lag_ns = 0;
 
-	return oldest_ns && oldest_ns < wall_ns ? (wall_ns - oldest_ns) / NS_PER_S : 0;
+	for (enum sink_feed feed = 0; feed < SINK_FEEDS; feed++) {
+		uint64_t oldest_ns = metric_get(&metrics[feed].oldest_ns);
+
+		if (oldest_ns && oldest_ns + lag_ns < wall_ns)
+			lag_ns = wall_ns - oldest_ns;
+	}
+	return lag_ns / NS_PER_S;
 }
 
 uint64_t sinks_lag_s(const struct sinks *sinks, unsigned index)
 {
-	return sinks ? lag_s_of(&sinks->metrics[index]) : 0;
+	return sinks ? lag_s_of(sinks->metrics[index]) : 0;
 }
 
 bool sinks_is_failing(const struct sinks *sinks, unsigned index)
 {
-	return sinks && metric_get(&sinks->metrics[index].failing);
+	return sinks && (metric_get(&sinks->metrics[index][FEED_RECEIPTS].failing) ||
+				metric_get(&sinks->metrics[index][FEED_AUDIT].failing));
 }
 
 void sinks_print_metrics(const struct sinks *sinks, const struct settings *current, struct text *text)
@@ -287,6 +309,6 @@ void sinks_print_metrics(const struct sinks *sinks, const struct settings *curre
 		metrics_print_head(text, rows[r].name, rows[r].type, rows[r].help);
 		for (unsigned i = 0; i < settings->sink_count; i++)
 			metrics_print_labelled(
-				text, rows[r].name, "sink", settings->sinks[i].name, rows[r].read(&sinks->metrics[i]));
+				text, rows[r].name, "sink", settings->sinks[i].name, rows[r].read(sinks->metrics[i]));
 	}
 }

@@ -1,5 +1,6 @@
 /*
- * Receipt sinks: every receipt goes at least once to each Kafka topic, table or HTTP receiver. Sinks have their own
+ * Receipt sinks: every receipt goes at least once to each Kafka topic, table or HTTP receiver, and
+ * with `audit` every record of the audit log. Sinks have their own
  * courier, since reading the store and closing a producer block, and calls wait for hooks on the other courier.
  *
  *   sinks_open() -> sinks_configure(), any number of times -> sinks_drain(), sinks_drained() -> sinks_stop()

@@ -9,6 +9,9 @@
 
 #include <pthread.h>
 
+/* A sink has a sender and a transport for each that it takes. */
+enum sink_feed { FEED_RECEIPTS, FEED_AUDIT, SINK_FEEDS };
+
 /* What the sinks of one node share. It outlives them. */
 struct sink_home {
 	struct store *store;
@@ -40,7 +43,7 @@ struct transport {
 
 /* The constructors copy what they need from the settings. NULL: `why` says what is wrong. */
 typedef struct transport *transport_make(
-	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes);
+	const struct sink_settings *settings, enum sink_feed feed, struct sink_home *home, char *why, size_t why_bytes);
 transport_make transport_clickhouse_make, transport_http_make, transport_kafka_make;
 
 #endif

@@ -12,6 +12,8 @@
  *
  * Besides the fields, a row has `error_code` and `guardrail` for those filters, the sender's `node_id`, and the encoded
  * `record`.
+ *
+ * The audit log goes to a third table, TABLE_audit.
  */
 #include "route/outputs/sinks/transport.h"
 
@@ -33,7 +35,7 @@
 enum { WITHHELD_WORKSPACES_MAX = 256, WITHHELD_RECEIPTS_MAX = 16384 };
 
 /* The requests of one batch, in their order. The first three are made at the start, and again after a failure. */
-enum stage { CREATE, ADD_COLUMNS, CREATE_PROGRESS, FIND_PROGRESS, INSERT, REPORT };
+enum stage { CREATE, ADD_COLUMNS, CREATE_PROGRESS, FIND_PROGRESS, INSERT, REPORT, CREATE_AUDIT, INSERT_AUDIT };
 
 struct clickhouse {
 	struct transport transport;
@@ -145,6 +147,11 @@ static const char *const statements[] = {
 	[FIND_PROGRESS] = "SELECT max(block) FROM @_progress WHERE node = ",
 	[INSERT] = "",
 	[REPORT] = "INSERT INTO @_progress (node, workspace, block, sent_until, lacks_until) SELECT arrayJoin([$",
+	[CREATE_AUDIT] =
+		"CREATE TABLE IF NOT EXISTS @_audit (id String, timestamp " TIME ", node " NAME ", action " NAME
+		", object String, workspace String, actor String, address String, request_id String, before " TEXT
+		", after " TEXT ") ENGINE = ReplacingMergeTree ORDER BY id",
+	[INSERT_AUDIT] = "",
 };
 
 static void add_fields(struct text *sql)
@@ -211,6 +218,7 @@ static void on_ended(struct timer *timer);
 
 static void start(struct clickhouse *house, enum stage stage)
 {
+	const bool is_insert = stage == INSERT || stage == INSERT_AUDIT;
 	struct sql *sql = &house->sql;
 
 	house->stage = stage;
@@ -223,12 +231,12 @@ static void start(struct clickhouse *house, enum stage stage)
 		end_find(house, sql);
 	else if (house->stage == REPORT)
 		end_report(house, sql);
-	else if (house->stage == INSERT) /* A batch has no doubles, so ClickHouse need not look for any. */
+	else if (is_insert) /* A batch has no doubles, so ClickHouse need not look for any. */
 		text_format(&sql->parameters,
 			"&optimize_on_insert=0&date_time_input_format=best_effort"
-			"&query=INSERT%%20INTO%%20%s%%20FORMAT%%20JSONEachRow",
-			sql->table->table);
-	sql_post(sql, text_slice(house->stage == INSERT ? &house->batch->lines : &sql->text), on_ended);
+			"&query=INSERT%%20INTO%%20%s%s%%20FORMAT%%20JSONEachRow",
+			sql->table->table, stage == INSERT_AUDIT ? "_audit" : "");
+	sql_post(sql, text_slice(is_insert ? &house->batch->lines : &sql->text), on_ended);
 }
 
 /* The next batch is read anew, also after a failure. */
@@ -250,7 +258,9 @@ static void on_ended(struct timer *timer)
 	const char *failure = house->cancelled ? "cancelled" : receiver_failure(house->sql.table, post);
 
 	house->transport.too_large = post->status == 413;
-	if (failure || (house->stage == FIND_PROGRESS && post->answer.size != sizeof(block))) {
+	if (house->stage == INSERT_AUDIT || (house->stage == CREATE_AUDIT && failure)) {
+		house->transport.done(house->transport.owner, failure);
+	} else if (failure || (house->stage == FIND_PROGRESS && post->answer.size != sizeof(block))) {
 		end_batch(house, failure ? failure : "the response is not ClickHouse's");
 	} else if (house->stage == FIND_PROGRESS && block < batch->start.block) {
 		/* The table is new, or is restored from a backup. The sender goes back to where it ends. */
@@ -282,6 +292,12 @@ static void send_batch(struct transport *transport, struct feed_batch *batch)
 		end_batch(house, NULL);
 }
 
+static void send_audit_batch(struct transport *transport, struct feed_batch *batch)
+{
+	clickhouse_of(transport)->batch = batch;
+	start(clickhouse_of(transport), CREATE_AUDIT);
+}
+
 static void cancel(struct transport *transport)
 {
 	clickhouse_of(transport)->cancelled = true;
@@ -298,15 +314,17 @@ static void free_transport(struct transport *transport)
 }
 
 struct transport *transport_clickhouse_make(
-	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, enum sink_feed feed, struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct clickhouse *house = calloc(1, sizeof(*house));
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!house)
 		return NULL;
-	house->transport =
-		(struct transport){.send = send_batch, .cancel = cancel, .free = free_transport, .print = print_row};
+	house->transport = (struct transport){.send = feed == FEED_AUDIT ? send_audit_batch : send_batch,
+		.cancel = cancel,
+		.free = free_transport,
+		.print = feed == FEED_AUDIT ? nullptr : print_row};
 	house->home = home;
 	snprintf(house->region, sizeof(house->region), "%s", settings->region ? settings->region : "");
 	return &house->transport;

@@ -46,7 +46,8 @@ static void free_transport(struct transport *transport)
 	free(http_of(transport));
 }
 
-struct transport *transport_http_make(const struct sink_settings *, struct sink_home *, char *why, size_t why_bytes)
+struct transport *transport_http_make(
+	const struct sink_settings *, enum sink_feed, struct sink_home *, char *why, size_t why_bytes)
 {
 	struct http_transport *http = calloc(1, sizeof(*http));
 

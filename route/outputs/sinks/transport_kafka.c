@@ -17,6 +17,7 @@ struct kafka_transport {
 	struct timer poll;
 	rd_kafka_conf_t *conf;
 	rd_kafka_t *producer; /* NULL after a fatal error; the next batch makes another */
+	int32_t partition;
 	unsigned unconfirmed;
 	rd_kafka_resp_err_t error;      /* the batch's first error */
 	rd_kafka_resp_err_t connection; /* the last failure to reach a broker, which says more than "timed out" */
@@ -86,12 +87,16 @@ static void on_poll(struct timer *timer)
 	kafka->transport.done(kafka->transport.owner, kafka->error ? rd_kafka_err2str(kafka->error) : NULL);
 }
 
-/* The key is the request id, with which every line begins, so that a compacted topic drops duplicates. */
+/* The key is the id that is every line's first value, so that a compacted topic drops duplicates. */
 static rd_kafka_resp_err_t produce(const struct kafka_transport *kafka, struct slice line)
 {
-	struct slice rest = slice_after(line, strlen("{\"request_id\":\"")), id = slice_cut(&rest, '"');
+	struct slice rest = line, id;
 
-	return rd_kafka_producev(kafka->producer, RD_KAFKA_V_TOPIC(kafka->topic), RD_KAFKA_V_KEY(id.data, id.size),
+	slice_cut(&rest, ':');
+	slice_cut(&rest, '"');
+	id = slice_cut(&rest, '"');
+	return rd_kafka_producev(kafka->producer, RD_KAFKA_V_TOPIC(kafka->topic),
+		RD_KAFKA_V_PARTITION(kafka->partition), RD_KAFKA_V_KEY(id.data, id.size),
 		RD_KAFKA_V_VALUE((void *)line.data, line.size), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
 		RD_KAFKA_V_END);
 }
@@ -173,7 +178,7 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 }
 
 struct transport *transport_kafka_make(
-	const struct sink_settings *settings, struct sink_home *home, char *why, size_t why_bytes)
+	const struct sink_settings *settings, enum sink_feed feed, struct sink_home *home, char *why, size_t why_bytes)
 {
 	struct kafka_transport *kafka = calloc(1, sizeof(*kafka));
 
@@ -182,6 +187,7 @@ struct transport *transport_kafka_make(
 		return NULL;
 	kafka->transport = (struct transport){.send = send_lines, .cancel = cancel, .free = free_transport};
 	kafka->shard = &home->courier->shard;
+	kafka->partition = feed == FEED_AUDIT ? 0 : RD_KAFKA_PARTITION_UA; /* only a partition keeps an order */
 	kafka->conf = rd_kafka_conf_new();
 	rd_kafka_conf_set_opaque(kafka->conf, kafka);
 	snprintf(kafka->topic, sizeof(kafka->topic), "%s", settings->topic);

@@ -3,7 +3,8 @@
 
 #include <stdio.h>
 
-struct transport *transport_kafka_make(const struct sink_settings *, struct sink_home *, char *why, size_t why_bytes)
+struct transport *transport_kafka_make(
+	const struct sink_settings *, enum sink_feed, struct sink_home *, char *why, size_t why_bytes)
 {
 	snprintf(why, why_bytes, "Kafka is not in the static program: use the Debian package or a build from source");
 	return NULL;

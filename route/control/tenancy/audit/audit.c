@@ -10,11 +10,13 @@
 #include "core/json_write.h"
 #include "proto/llm/chat/chat.h"
 #include "route/control/tenancy/shown_urls.h"
+#include "route/settings/period.h"
 #include "route/settings/text.h"
 #include "store/export/csv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	AUDIT_BYTES_MAX = 3 * TENANT_ROW_BYTES_MAX,
@@ -80,12 +82,30 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 	json_put_text_or_null(json, "request_id", actor->request_id);
 }
 
+static bool take_last_id(void *context, struct slice id, struct slice)
+{
+	struct ulid *last = context, stored;
+
+	if (ulid_parse(id, &stored) && memcmp(&stored, last, sizeof(stored)) > 0)
+		*last = stored;
+	return false;
+}
+
+/* Sinks send what lies after the last id that they have sent, so ids rise even if the clock was set back. */
+static struct ulid next_id(struct tenancy *tenancy, uint64_t now_ns)
+{
+	struct ulid *last = &tenancy->last_audit_id;
+
+	records_read(tenancy->store, RECORDS_AUDIT, SLICE_NONE, true, take_last_id, last);
+	return ulid_make_after(last, &tenancy->shard.rand, MAX(now_ns, ulid_wall_ns(last)));
+}
+
 bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *kind, struct slice id,
 	const char *workspace, struct slice before, struct slice after)
 {
 	struct text json = text_over(malloc(AUDIT_BYTES_MAX), AUDIT_BYTES_MAX);
 	uint64_t now_ns = tenancy_wall_ns(tenancy);
-	struct ulid ulid = ulid_make_after(&tenancy->last_id, &tenancy->shard.rand, now_ns);
+	struct ulid ulid = next_id(tenancy, now_ns);
 	char audit_id[ULID_TEXT_BYTES];
 
 	if (!json.data)
@@ -359,15 +379,11 @@ static bool read_filter(struct slice value, char decoded[static OBJECT_TEXT_BYTE
 	return good;
 }
 
-static bool read_bound(struct slice value, uint64_t *wall_ns)
+static bool read_bound(struct slice value, typeof(period_read_since) *read, uint64_t *wall_ns)
 {
 	char decoded[OBJECT_TEXT_BYTES_MAX + 1];
-	uint64_t seconds;
 
-	if (!slice_decimal(value, 10, &seconds))
-		return read_text(value, decoded) && read_time(slice_of_string(decoded), wall_ns);
-	*wall_ns = seconds * NS_PER_S;
-	return true;
+	return read_text(value, decoded) && read(slice_of_string(decoded), wall_ns);
 }
 
 static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
@@ -392,9 +408,9 @@ static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
 		else if (slice_equal(name, SLICE("actor")))
 			good = read_text(value, page->actor);
 		else if (slice_equal(name, SLICE("since")))
-			good = read_bound(value, &page->since_ns);
+			good = read_bound(value, period_read_since, &page->since_ns);
 		else if (slice_equal(name, SLICE("until")))
-			good = read_bound(value, &page->until_ns);
+			good = read_bound(value, period_read_until, &page->until_ns);
 		else if (slice_equal(name, SLICE("format")) && slice_equal(value, SLICE("csv")))
 			page->csv = true;
 		else
@@ -474,14 +490,16 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	struct ulid ulid;
 	uint64_t made_ns;
 	struct text copy;
-	bool over;
+	bool is_ahead, over;
 
 	if (!ulid_parse(id, &ulid))
 		return true;
 	made_ns = ulid_wall_ns(&ulid);
-	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > tenancy->sweep.now_ns)
+	is_ahead = made_ns > tenancy->sweep.now_ns + NS_PER_DAY; /* it follows a record of a wrong clock */
+	if (!is_ahead && made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > tenancy->sweep.now_ns)
 		return false; /* nor are those behind it */
 	over = parse_row(tenancy->json, row, &copy) &&
+	       (!is_ahead || read_time(chat_member_text(tenancy->json, 0, SLICE("timestamp")), &made_ns)) &&
 	       made_ns + kept_days(tenancy, chat_member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
 		       tenancy->sweep.now_ns;
 	free(copy.data);

@@ -8,12 +8,13 @@ import { freePort, run, start, startGateway, until } from "../support/harness.mj
 import { confirmed, failing, idsOf, makeCalls, readTopic, sinkMetric, withSink } from "../support/sinks.mjs";
 import { startOn, watchedSuite } from "../support/watched.mjs";
 
-// It takes a batch with `status` 200, and leaves it unanswered with null. A body above `bytesMax` gets 413.
+// It takes a batch with `status` 200, leaves it unanswered with null, and resets with "killed". A body above `bytesMax` gets 413.
 async function openReceiver(world, tls) {
   const receiver = { status: 200, requests: [], receipts: [] };
   const handle = async (request, response) => {
     const body = Buffer.concat(await request.toArray().catch(() => []));
     receiver.requests.push({ url: request.url, headers: request.headers, bytes: body.length });
+    if (receiver.status === "killed") return void request.socket.resetAndDestroy();
     if (body.length > receiver.bytesMax) return void response.writeHead(413).end();
     if (receiver.status === 200)
       receiver.receipts.push(
@@ -141,6 +142,50 @@ const overHttp = {
     await world.logged("receipts have expired before they reached a sink");
   },
 
+  async "the audit log arrives whole and in order, through kills of both sides and a clock that is set back"(world) {
+    const receiver = await openReceiver(world),
+      config = withSink(world, `${receiver.url}, audit: true, batch_bytes: 4096`);
+    let teamCount = 0;
+    const change = async (count) => {
+      for (let i = 0; i < count; i++) await world.ask("POST", "/admin/teams", { id: `t${teamCount++}` });
+    };
+    const records = () => receiver.receipts.filter(({ type }) => type === "audit");
+    const hasAll = () => until(() => records().at(-1)?.object === `t${teamCount - 1}`, "the last record");
+    await startOn(world, "2031-01-02", withSink(world, receiver.url));
+    await change(3);
+    await receiver.has(await makeCalls(world, 1));
+    assert.deepEqual(records(), []);
+    await world.gateway.reload(config);
+    await hasAll();
+    for (const status of [200, null, "killed", 200]) {
+      receiver.status = status;
+      await change(5);
+      if (status === "killed") await failing(world);
+      await world.gateway.kill();
+      world.gateway = null;
+      await startOn(world, "2031-01-01", config);
+    }
+    await hasAll();
+    await receiver.has(await makeCalls(world, 1));
+
+    const once = [...new Map(records().map((record) => [record.id, record])).values()];
+    const { data } = await world.get("/admin/audit?limit=1000"),
+      { node } = receiver.receipts[0];
+    assert.deepEqual(
+      once,
+      data.reverse().map((record) => ({ ...record, type: "audit", node })),
+    );
+    assert.deepEqual(
+      once.filter(({ action }) => action === "team.create").map(({ object }) => object),
+      Array.from({ length: teamCount }, (_, i) => `t${i}`),
+    );
+    const count = records().length;
+    await world.start(config);
+    await change(1);
+    await hasAll();
+    assert.equal(records().length, count + 1, "a clean restart repeats nothing");
+  },
+
   async "wrong settings are named, without their secrets"(world) {
     const cases = {
       "topic: t": /sink far has no target/,
@@ -190,6 +235,16 @@ const overKafka = {
       await confirmed(world, 20);
       assert.deepEqual(idsOf(await readTopic(broker)), ids);
       assert.doesNotMatch(world.said(), /hidden|^[^{\n]/m);
+
+      await world.gateway.reload(withSink(world, `brokers: ["${broker}"], audit: true`));
+      const teams = ["a", "b", "c", "d", "e", "f"];
+      for (const id of teams) await world.ask("POST", "/admin/teams", { id });
+      const made = async () => (await readTopic(broker)).filter(({ action }) => action === "team.create");
+      await until(async () => (await made()).length === teams.length, "the audit records");
+      assert.deepEqual(
+        (await made()).map(({ object }) => object),
+        teams,
+      );
     } finally {
       child.kill("SIGKILL");
     }

@@ -28,7 +28,7 @@ export async function readTopic(broker) {
     .map((line) => {
       const { key, payload } = JSON.parse(line),
         receipt = JSON.parse(payload);
-      assert.equal(key, receipt.request_id);
+      assert.equal(key, receipt.id ?? receipt.request_id);
       return receipt;
     });
 }
