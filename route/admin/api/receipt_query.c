@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/decimal.h"
 #include "route/admin/api/rows.h"
+#include "route/settings/period.h"
 
 #include <stdckdint.h>
 #include <sys/param.h>
@@ -61,14 +62,14 @@ static bool read_usd(struct slice value, void *member)
 
 static bool read_until(struct slice value, void *member)
 {
-	return parameter_time(value, member);
+	return period_read_until(value, member);
 }
 
 /* Never stores 0, which means that no time was given. */
 static bool read_since(struct slice value, void *member)
 {
 	uint64_t *since_ns = member;
-	bool valid = parameter_time(value, since_ns);
+	bool valid = period_read_since(value, since_ns);
 
 	*since_ns = MAX(*since_ns, 1);
 	return valid;
@@ -137,9 +138,11 @@ const struct receipt_parameter receipt_parameters[] = {
 		AT(filter.min_latency_ms)},
 	{"min_cost_usd", "string", "The minimum total cost, as a decimal such as 0.05.", ALL, read_usd,
 		AT(filter.min_cost_nusd)},
-	{"since", "string", "The first time: RFC 3339, a day or Unix seconds.", ALL, read_since, AT(filter.since_ns)},
-	{"until", "string", "The end, which is excluded: RFC 3339, a day or Unix seconds.", ALL, read_until,
-		AT(filter.until_ns)},
+	{"since", "string", "The first time: RFC 3339, Unix seconds, a day, a month, today or yesterday.", ALL,
+		read_since, AT(filter.since_ns)},
+	{"until", "string",
+		"The end, which is excluded: RFC 3339, Unix seconds or a day. A month, today or yesterday is included.",
+		ALL, read_until, AT(filter.until_ns)},
 	{"limit", "integer", "The row limit, at least 1.", LIST | FOLLOW | GROUPED, read_limit, AT(limit)},
 	{"cursor", "string", "Where the last page ended.", LIST | FOLLOW, read_number, AT(cursor)},
 	{"format", "string", "The response's format.", LIST, read_format, AT(format), ONE_OF("json", "jsonl", "csv")},

@@ -2,19 +2,24 @@
  * month (statement). */
 #include "route/admin/api/rows.h"
 
-#include "core/civil.h"
+#include "core/clock.h"
 #include "route/control/tenancy/tenant_index.h"
+#include "route/settings/period.h"
 #include "store/spend.h"
 
 #include <sys/param.h>
 
 enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000, TAG_BYTES_MAX = 140 /* as much as a receipt keeps */ };
 
-static bool read_day(struct slice value, uint32_t *day)
+/* Of a month, it takes the first day or the last. */
+static bool read_day(struct slice value, bool is_last, uint32_t *day)
 {
+	struct period period;
 	uint64_t wall_ns;
 
-	if (!parameter_time(value, &wall_ns) || wall_ns / NS_PER_DAY >= UINT32_MAX)
+	if (is_last && period_read(value, &period))
+		wall_ns = period.end_ns - 1;
+	else if (!period_read_since(value, &wall_ns))
 		return false;
 	*day = (uint32_t)(wall_ns / NS_PER_DAY);
 	return true;
@@ -44,9 +49,9 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 	if (slice_equal(name, SLICE("format")))
 		return admin_read_format(value, &query->format);
 	if (slice_equal(name, SLICE("from")) || slice_equal(name, SLICE("since")))
-		return read_day(value, &query->from_day);
+		return read_day(value, false, &query->from_day);
 	if (slice_equal(name, SLICE("to")) || slice_equal(name, SLICE("until")))
-		return read_day(value, &query->to_day);
+		return read_day(value, true, &query->to_day);
 	if (!parameter_u64(value, &number))
 		return false;
 	if (slice_equal(name, SLICE("cursor"))) {
@@ -63,7 +68,7 @@ static void refuse_parameter(struct request *request, struct slice name)
 {
 	request_refuse_invalid(request, SLICE("invalid_query"),
 		SLICE("Parameters are by (key, team, workspace, user, run, project, endpoint, model, provider, tag, error_code or day), "
-		      "from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), team, key, user, "
+		      "from and to (a day, a month, yesterday, RFC 3339 or Unix seconds; days are UTC, both included), team, key, user, "
 		      "format (csv, jsonl, or json for spend), limit, and with json cursor. "
 		      "/admin/spend/breakdown has more groups and filters, such as credential and requested_model."),
 		name);
@@ -138,14 +143,8 @@ static void admin_usage(struct request *request)
 
 static bool read_month(struct slice value, struct store_query *query)
 {
-	uint64_t year, month;
-
-	if (value.size != strlen("2026-01") || value.data[4] != '-' || !slice_decimal(slice_of(value.data, 4), 4, &year) ||
-		!slice_decimal(slice_after(value, 5), 2, &month) || year < 1970 || month < 1 || month > 12)
-		return false;
-	query->from_day = (uint32_t)civil_days((int64_t)year, (int64_t)month, 1);
-	query->to_day = (uint32_t)civil_days((int64_t)(year + month / 12), (int64_t)(month % 12 + 1), 1) - 1;
-	return true;
+	return value.size == strlen("2026-01") && value.data[4] == '-' && read_day(value, false, &query->from_day) &&
+	       read_day(value, true, &query->to_day);
 }
 
 static bool set_statement_parameter(struct store_query *query, struct slice name, struct slice value)

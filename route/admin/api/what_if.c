@@ -8,6 +8,7 @@
 #include "route/control/tenancy/tenant_index.h"
 #include "route/metering/limits/reset.h"
 #include "route/metering/limits/shard.h"
+#include "route/settings/period.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -68,9 +69,9 @@ static bool read_member(struct job *job, const struct json_parser *json, json_re
 	if (slice_equal(name, SLICE("budget")))
 		return json_type(json, value) == JSON_OBJECT && read_budget(job, json, value);
 	if (slice_equal(name, SLICE("since")))
-		return parameter_time(text, &job->question.coverage.since_ns);
+		return period_read_since(text, &job->question.coverage.since_ns);
 	if (slice_equal(name, SLICE("until")))
-		return parameter_time(text, &job->question.coverage.until_ns);
+		return period_read_until(text, &job->question.coverage.until_ns);
 	if (!slice_equal(name, SLICE("limit")) || !parameter_u64(text, &limit))
 		return false;
 	job->question.differences_max = (unsigned)limit;

@@ -2,6 +2,7 @@
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
+#include "route/settings/period.h"
 #include "store/export/spend_row.h"
 #include "store/user_names.h"
 
@@ -118,7 +119,7 @@ static bool read_time_of_line(struct source *source)
 	time = slice_cut(&rest, ',');
 	if (time.size >= 2 && time.data[0] == '"')
 		time = slice_of(time.data + 1, time.size - 2);
-	if (!parameter_time(time, &wall_ns))
+	if (!period_read_since(time, &wall_ns))
 		return false;
 	source->position = wall_ns / NS_PER_US;
 	return true;

@@ -8,6 +8,7 @@
 #include "route/serve/local/history.h"
 #include "route/serve/local/holder.h"
 #include "route/serve/local/litellm_info.h"
+#include "route/settings/period.h"
 #include "store/export/spend_row.h"
 #include "store/spend.h"
 
@@ -314,7 +315,7 @@ static void note_parameter(struct fanout *fanout, struct slice name, struct slic
 		fanout->has_format = admin_read_format(value, &fanout->format);
 	else if (slice_equal(name, SLICE("limit")) && parameter_u64(value, &number) && number)
 		fanout->limit = number;
-	else if (slice_equal(name, SLICE("until")) && parameter_time(value, &number))
+	else if (slice_equal(name, SLICE("until")) && period_read_until(value, &number))
 		fanout->until_ns = number;
 	else if (slice_equal(name, SLICE("by")))
 		fanout->by = value;

@@ -6,6 +6,7 @@
 #include "route/oidc/person.h"
 #include "route/serve/local/history.h"
 #include "route/serve/local/pages.h"
+#include "route/settings/period.h"
 
 enum { DAYS_MAX = 93, GROUPS_MAX = 24 * (DAYS_MAX + 1) };
 
@@ -24,9 +25,9 @@ static bool read_by(struct slice value, enum dimension *by)
 static bool read_parameter(struct store_query *query, struct slice name, struct slice value)
 {
 	if (slice_equal(name, SLICE("since")))
-		return parameter_time(value, &query->filter.since_ns);
+		return period_read_since(value, &query->filter.since_ns);
 	if (slice_equal(name, SLICE("until")))
-		return parameter_time(value, &query->filter.until_ns);
+		return period_read_until(value, &query->filter.until_ns);
 	if (query->kind == STORE_QUERY_LIST && slice_equal(name, SLICE("run"))) {
 		query->filter.equals[DIMENSION_RUN] = value;
 		return value.size > 0;

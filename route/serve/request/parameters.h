@@ -12,7 +12,4 @@ bool request_next_parameter(struct request *request, struct slice *rest, struct 
 
 bool parameter_u64(struct slice text, uint64_t *number);
 
-/* Unix seconds, or what read_time() takes without a space. */
-bool parameter_time(struct slice text, uint64_t *wall_ns);
-
 #endif

@@ -1,7 +1,9 @@
 #include "tools/tollgate/cli/client.h"
 
+#include "core/clock.h"
 #include "core/text.h"
 #include "core/utf8.h"
+#include "route/settings/period.h"
 #include "tools/tollgate/cli/local_gateway.h"
 #include "tools/tollgate/cli/outline.h"
 #include "tools/tollgate/cli/terminal.h"
@@ -9,6 +11,7 @@
 #include <stdarg.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may not match for long */ };
@@ -417,25 +420,30 @@ int client_read_duration(const char *text, long *duration_s)
 	return 1;
 }
 
-static bool read_age(const char *text, char memory[static CLIENT_TIME_BYTES], const char **since)
-{
-	long age_s;
-	int result = client_read_duration(text, &age_s);
-
-	*since = text;
-	if (result <= 0)
-		return result == 0 && *text;
-	snprintf(memory, CLIENT_TIME_BYTES, "%lld", (long long)time(NULL) - age_s);
-	*since = memory;
-	return true;
-}
-
 bool client_read_time(const struct arguments *arguments, const char *option, char memory[static CLIENT_TIME_BYTES],
 	const char **value)
 {
-	*value = argument(arguments, option);
-	if (!*value || read_age(*value, memory, value))
+	const char *given = *value = argument(arguments, option);
+	struct period period;
+	uint64_t wall_ns;
+	long age_s;
+
+	if (!given)
 		return true;
-	usage_error(arguments, "--%s cannot be \"%s\" (expected a date, or an age such as 15m or 7d)", option, *value);
-	return false;
+	if (client_read_duration(given, &age_s) > 0) {
+		snprintf(memory, CLIENT_TIME_BYTES, "%lld", (long long)MAX(time(NULL) - age_s, 0));
+	} else if (period_read(slice_of_string(given), &period)) {
+		const bool is_end = strcmp(option, "until") == 0;
+		const time_t unix_s = (time_t)((is_end ? period.end_ns - 1 : period.start_ns) / NS_PER_S);
+
+		strftime(memory, CLIENT_TIME_BYTES, is_end ? "%FT%T.999999999Z" : "%F",
+			gmtime_r(&unix_s, &(struct tm){}));
+	} else if (period_read_since(slice_of_string(given), &wall_ns)) {
+		return true;
+	} else {
+		usage_error(arguments, "--%s cannot be \"%s\" (expected " CLIENT_TIMES ")", option, given);
+		return false;
+	}
+	*value = memory;
+	return true;
 }

@@ -82,9 +82,12 @@ json_ref client_first(const struct client *client, json_ref object, const char *
 /* Prints a line of JSON with --json, else an outline. Returns true, for a command that ends with it. */
 bool client_show(const struct client *client, json_ref value);
 
+#define CLIENT_TIMES "yesterday, 2026-01-31, 2026-01, 2026-01-31T12:00:00Z, or an age such as 15m or 7d"
+
 /*
- * Reads a time option: "15m" becomes the Unix second that long ago, in `memory`; any other value is passed to the
- * gateway. *value is NULL without the option. Returns false after a line on stderr.
+ * Reads --since or --until for the gateway. An age becomes a Unix second. A day or a month becomes its first day, or
+ * for --until its last nanosecond, so that it counts whole on every route. *value is NULL without the option. Returns
+ * false after a line on stderr.
  */
 bool client_read_time(const struct arguments *arguments, const char *option, char memory[static CLIENT_TIME_BYTES],
 	const char **value);

@@ -70,8 +70,8 @@ static int check_usage(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"actor", "WHO", .help = "of one person or admin token, by the id or a part of the name"},
-	{"since", "TIME", .help = "since then: 2026-01-31T12:00:00Z, or 15m, 24h, 7d ago"},
-	{"until", "TIME", .help = "up to then"},
+	{"since", "TIME", .help = "since then, as for `receipts`"},
+	{"until", "TIME", .help = "up to then, likewise"},
 	{"action", "ACTION", .help = "of one action, such as key.create"},
 	{"object", "ID", .help = "about one key, team or other object"},
 	{"workspace", "ID", .help = "of one workspace"},

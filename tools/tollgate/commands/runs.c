@@ -283,8 +283,8 @@ static int show_runs(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"key", "KEY", .help = "of one key, by its name or id"},
-	{"since", "TIME", .help = "since then: 2026-01-31, or 24h, 7d ago; the list counts whole days (UTC)"},
-	{"until", "TIME", .help = "up to then"},
+	{"since", "TIME", .help = "since then, as for `receipts`; the list counts whole days (UTC)"},
+	{"until", "TIME", .help = "up to then, likewise"},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{0},
 };

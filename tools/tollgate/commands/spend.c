@@ -229,7 +229,8 @@ static int show_spend(const struct arguments *arguments)
 	if (!client_read_time(arguments, "until", until, &s.until))
 		return CLI_USAGE;
 	/* A range from a time to itself would always be empty. */
-	if (s.since && s.until && strcmp(argument(arguments, "since"), argument(arguments, "until")) == 0)
+	if (spend_span_cuts_day(s.since) && s.until &&
+		strcmp(argument(arguments, "since"), argument(arguments, "until")) == 0)
 		s.since = s.until = spend_span_day_of(s.since, since);
 	if (!client_open(&s.client, arguments))
 		return CLI_USAGE;
@@ -250,9 +251,8 @@ static const struct command_option options[] = {
 	{"by", "WHAT", "what to group by (default: workspace)",
 		.choices =
 			"workspace team key project endpoint model requested_model provider credential tag user run error_code day"},
-	{"since", "TIME", .help = "since that day (UTC) or time: 2026-01-31, or 24h, 7d ago"},
-	{"until", "TIME",
-		.help = "up to that time, or the end of that day; the same value as --since means its whole day"},
+	{"since", "TIME", .help = "since then, as for `receipts`"},
+	{"until", "TIME", .help = "up to then, likewise; the same time as --since means its whole day"},
 	{"team", "ID", .help = "of one team"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"user", "PERSON", .help = "of one end user, by their id or name"},

@@ -2,7 +2,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/serve/request/parameters.h"
+#include "route/settings/period.h"
 #include "store/export/csv.h"
 #include "tools/tollgate/cli/terminal.h"
 #include "tools/tollgate/commands/spend_list.h"
@@ -15,14 +15,15 @@ bool spend_span_cuts_day(const char *time)
 {
 	uint64_t wall_ns;
 
-	return time && parameter_time(slice_of_string(time), &wall_ns) && wall_ns % NS_PER_DAY;
+	return time && period_read_since(slice_of_string(time), &wall_ns) && wall_ns % NS_PER_DAY &&
+	       (wall_ns + 1) % NS_PER_DAY;
 }
 
 const char *spend_span_day_of(const char *time, char memory[static CLIENT_TIME_BYTES])
 {
 	uint64_t wall_ns;
 
-	if (!parameter_time(slice_of_string(time), &wall_ns))
+	if (!period_read_since(slice_of_string(time), &wall_ns))
 		return time;
 	snprintf(memory, CLIENT_TIME_BYTES, "%llu", (unsigned long long)((wall_ns - wall_ns % NS_PER_DAY) / NS_PER_S));
 	return memory;
@@ -42,8 +43,9 @@ static bool ask_breakdown(struct client *client, const struct client_filter *giv
 	char cursor[CLIENT_CURSOR_BYTES] = "", end[CLIENT_TIME_BYTES];
 	uint64_t day_ns;
 
-	if (until && !spend_span_cuts_day(until) && parameter_time(slice_of_string(until), &day_ns)) {
-		snprintf(end, sizeof(end), "%llu", (unsigned long long)((day_ns + NS_PER_DAY) / NS_PER_S));
+	if (until && !spend_span_cuts_day(until) && period_read_since(slice_of_string(until), &day_ns)) {
+		snprintf(end, sizeof(end), "%llu",
+			(unsigned long long)((day_ns / NS_PER_DAY + 1) * (NS_PER_DAY / NS_PER_S)));
 		filters[2].value = end; /* A last day is included. */
 	}
 	for (unsigned i = 3; given[i].name && i + 2 < FILTERS_MAX; i++)

@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/text.h"
+#include "route/settings/period.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/outline.h"
 #include "tools/tollgate/cli/terminal.h"
@@ -78,11 +79,26 @@ static bool is_plain(const char *text)
 	       strcmp(text, "true") == 0 || strcmp(text, "false") == 0 || strcmp(text, "null") == 0;
 }
 
+/* Reads a duration from now, or a day or a month, which counts whole. */
+static bool read_end(const char *text, uint64_t *end_ns)
+{
+	struct period period;
+	long from_now_s;
+
+	if (period_read(slice_of_string(text), &period))
+		*end_ns = period.end_ns;
+	else if (client_read_duration(text, &from_now_s) > 0)
+		*end_ns = (clock_wall_ns() / NS_PER_S + (uint64_t)from_now_s) * NS_PER_S;
+	else
+		return false;
+	return true;
+}
+
 static void add_value(struct text *json, enum form form, const char *text)
 {
 	const char *equals = strchr(text, '=');
 	bool may_be_null = form == FORM_TEXT_OR_NULL || form == FORM_TIME;
-	long from_now_s;
+	uint64_t end_ns;
 
 	if (form == FORM_PAIRS) {
 		text_json(json, slice_of(text, equals ? (size_t)(equals - text) : strlen(text)));
@@ -90,9 +106,9 @@ static void add_value(struct text *json, enum form form, const char *text)
 		text_json(json, slice_of_string(equals ? equals + 1 : ""));
 	} else if ((form == FORM_PLAIN && is_plain(text)) || (may_be_null && strcmp(text, "null") == 0)) {
 		text_string(json, text);
-	} else if (form == FORM_TIME && client_read_duration(text, &from_now_s) > 0) {
+	} else if (form == FORM_TIME && read_end(text, &end_ns)) {
 		text_char(json, '"');
-		text_rfc3339(json, (clock_wall_ns() / NS_PER_S + (uint64_t)from_now_s) * NS_PER_S);
+		text_rfc3339(json, end_ns);
 		text_char(json, '"');
 	} else {
 		text_json(json, slice_of_string(text));

@@ -170,7 +170,7 @@ static int what_if(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"config", "FILE", "the configuration to try (default: the running one)", .letter = 'c'},
-	{"since", "TIME", .help = "from then on: 2026-01-31, or 24h, 7d ago (default: 7d)"},
+	{"since", "TIME", .help = "since then, as for `receipts` (default: 7d)"},
 	{"until", "TIME", .help = "up to then (default: now)"},
 	{"limit", "N", .help = "list this many receipts that would differ (default: 20)"},
 	{0},
