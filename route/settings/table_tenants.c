@@ -235,12 +235,18 @@ const struct schema alert_webhook_schema = SCHEMA(alert_webhook_fields);
 	}
 #define ROW_KEPT(n, d, says) ROW_BOOL(#n, struct workspace_settings, n, d, says)
 
+#define ROW_STORING(n, s, part, says) \
+	{.name = (n), .type = SCHEMA_BOOL, MEMBER(s, storing.parts[part]), .absent = -1, .meaning = (says)}
+#define ROWS_STORING(s) \
+	ROW_STORING("store_prompts", s, STORED_PROMPTS, "[Stores prompts](receipts.md#stored-content)."), \
+	ROW_STORING("store_responses", s, STORED_RESPONSES, "Stores responses.")
+
 static const struct schema_field retention_fields[] = {
 	ROW_ERASING(receipts_days, 3650, "90", "How long receipts are stored."),
 	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365",
 		"How long audit records are stored."),
-	ROW_KEPT(store_prompts, "false", "Stores prompts, encrypted, as long as their receipts."),
-	ROW_KEPT(store_responses, "false", "Stores responses, encrypted, as long as their receipts."),
+	ROWS_STORING(struct workspace_settings),
+	ROW_KEPT_NUMBER("content_days", content_days, 3650, NULL, "Ends those before their receipts."),
 	ROW_KEPT(conversation_store, "true", "Stores conversations of `/v1/responses` and sessions of endpoints."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "2592000",
 		"How long a response or a conversation is stored after its last turn."),
@@ -251,7 +257,11 @@ static const struct schema_field retention_fields[] = {
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
 
+static const struct schema_field team_retention_fields[] = {ROWS_STORING(struct team_settings)};
+static const struct schema team_retention_schema = SCHEMA(team_retention_fields);
+
 static const struct schema_field key_retention_fields[] = {
+	ROWS_STORING(struct key_settings),
 	ROW_INT("kept_bytes", struct key_settings, kept_bytes, 0, KEPT_BYTES_MAX, "0",
 		"The quota for this key's stored content. 0: only the workspace's applies."),
 };
@@ -469,6 +479,7 @@ static const struct schema_field team_fields[] = {
 		.meaning = "[Alerts](budgets.md#alerts) about the team, its keys and its people."},
 	ROW_AGENTS(struct team_settings, agents, "Is laid over the top-level `agents`. Only an owner may change it."),
 	ROW_TAGS(struct team_settings),
+	ROW_RESTRICTING_PART("retention", team_retention_schema, "What is stored."),
 	ROW_GUARDRAILS(struct team_settings, "Its guardrails, on top of its workspace's."),
 	ROW_PREFERENCES(struct team_settings, "Overrides its workspace's routing preferences."),
 };
@@ -566,7 +577,7 @@ static const struct schema_field key_fields[] = {
 		.expected = EXPECTED_RFC3339,
 		.meaning = "When it stops working. Unset: never."},
 	ROW_TAGS(struct key_settings),
-	ROW_RESTRICTING_PART("retention", key_retention_schema, "How much is stored."),
+	ROW_RESTRICTING_PART("retention", key_retention_schema, "What is stored, and how much."),
 	ROW_CACHE(struct key_settings, "Overrides the workspace's and an endpoint's cache settings."),
 	ROW_PROMPT_CACHE(struct key_settings,
 		"Overrides the workspace's and the model's [prompt cache](cache.md#prompt-cache) setting."),

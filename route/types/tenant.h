@@ -13,6 +13,7 @@
 #include "route/types/preferences.h"
 #include "route/types/prompt_cache.h"
 #include "route/types/runs.h"
+#include "route/types/storing.h"
 #include "route/types/webhook.h"
 
 #include <stdint.h>
@@ -94,10 +95,12 @@ struct workspace_settings {
 	char *alert_webhook_url;
 	struct strings allow_ips;
 	char *residency;
+	uint32_t content_days; /* 0: as receipts_days */
 	uint32_t receipts_days, audit_days, responses_ttl_s;
 	bool has_receipts_days, has_kept_bytes; /* they were written */
 	uint64_t kept_bytes;
-	bool store_prompts, store_responses, conversation_store, client_addresses;
+	struct storing_settings storing;
+	bool conversation_store, client_addresses;
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
@@ -126,6 +129,7 @@ struct team_settings {
 	struct guardrails guardrails;
 	struct alert_settings alerts;
 	struct agent_settings agents;
+	struct storing_settings storing;
 	struct team_user_settings {
 		struct budget_settings budget;
 		struct limit_settings limits;
@@ -170,6 +174,7 @@ struct key_settings {
 	int32_t ungranted_weight; /* what bound admins have added to it, or taken away */
 	uint64_t expires_at_ns;   /* wall; 0: never */
 	uint64_t kept_bytes;      /* 0: only the workspace's bound applies */
+	struct storing_settings storing;
 	unsigned tag_count;
 	struct named_value *tags;
 	enum prompt_cache prompt_cache;

@@ -1,6 +1,7 @@
 /* Serves a call's stored request and response. The receipt names the workspace; the encrypted store has the rest. */
 #include "route/admin/api/admin.h"
 
+#include "core/clock.h"
 #include "core/json_write.h"
 #include "proto/json/arena.h"
 #include "route/content/stored/content.h"
@@ -90,6 +91,17 @@ static void answer_content(struct request *request, const struct sealed_name *na
 	}
 }
 
+/* A row keeps the lifetime that it was written with, but a `content_days` that was lowered since holds too. */
+static bool has_ended(const struct request *request, const struct sealed_name *name)
+{
+	const struct workspace_settings *workspace =
+		tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, name->owner);
+	struct ulid id;
+
+	return workspace && workspace->content_days && request_id_parse(name->id, &id) &&
+	       ulid_wall_ns(&id) + workspace->content_days * NS_PER_DAY <= request->received_wall_ns;
+}
+
 static void content_found(struct stored_content *stored)
 {
 	struct request *request = stored->scope.user;
@@ -97,10 +109,10 @@ static void content_found(struct stored_content *stored)
 
 	if (request->gone)
 		return;
-	if (stored->result == -ENOENT)
+	if (stored->result == -ENOENT || has_ended(request, &stored->name))
 		page_refuse(request, 404, SLICE("content_not_kept"),
-			SLICE("This request's content is not stored. A workspace stores it with "
-			      "'retention.store_prompts' and 'retention.store_responses'."),
+			SLICE("This request's content is not stored. A workspace, a team or a key stores it with "
+			      "'retention.store_prompts' and 'retention.store_responses', for 'retention.content_days'."),
 			SLICE_NONE);
 	else if (stored->result < 0)
 		request_refuse_overloaded(request, SLICE("store_failed"),

@@ -94,7 +94,8 @@ static bool start(
 	if (!stored_name_in_workspace(
 		    &write->stored, SEALED_CONTENT, slice_of_string(scope->key->workspace), request_id))
 		return false;
-	stored_put(&write->stored, row, scope->workspace->receipts_days * (uint32_t)(NS_PER_DAY / NS_PER_S), written);
+	stored_put(&write->stored, row, stored_content_days(scope->workspace) * (uint32_t)(NS_PER_DAY / NS_PER_S),
+		written);
 	return true;
 }
 

@@ -1,6 +1,6 @@
 /*
- * Stores prompts and responses where a workspace asks for it (`retention.store_prompts`, `store_responses`): encrypted,
- * apart from the receipt, but with its id and lifetime. Nothing waits for the write, and lost content is counted.
+ * Stores prompts and responses where `retention.store_prompts` or `store_responses` asks for it: encrypted, apart from
+ * the receipt, with its id, and for no longer. Nothing waits for the write, and lost content is counted.
  *
  *   row: u8 version, u8 flags, u32 bytes of the request, [u16 bytes of the message, the message,]
  *        [u32 bytes of the tool calls, the tool calls,] the request, the response

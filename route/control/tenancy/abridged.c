@@ -53,6 +53,7 @@ static void copy_key(struct tenant *copy, const struct key_settings *from)
 	key->runs = from->runs;
 	key->expires_at_ns = from->expires_at_ns;
 	key->kept_bytes = from->kept_bytes;
+	key->storing = from->storing;
 	key->disabled = from->disabled;
 	copy_budget(copy, &from->budget);
 	copy_tags(copy, from);

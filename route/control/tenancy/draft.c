@@ -484,11 +484,12 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return false;
 	switch (tenant->kind) {
 	case TENANT_KEY:
-		return check_key(d, &tenant->item.key, before) &&
+		return check_key(d, &tenant->item.key, before) && draft_may_set_storing(d, &tenant->item, before) &&
 		       check_overrides(d, tenant, before, &tenant->item.key.routing, &tenant->item.key.cache) &&
 		       check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
 		return draft_may_set_agents(d, &tenant->item.team, before) &&
+		       draft_may_set_storing(d, &tenant->item, before) &&
 		       check_workspace(d, tenant->item.team.workspace) &&
 		       check_overrides(d, tenant, before, &tenant->item.team.routing, &(struct cache_overrides){0}) &&
 		       check_hooks(d, &tenant->item.team.guardrails);

@@ -60,6 +60,8 @@ bool draft_may_change(struct draft *draft, const void *item);
 bool draft_may_patch(struct draft *draft, const void *item, const struct config_node *patch);
 /* Only an owner changes what runs on developers' machines. Either team may be NULL. */
 bool draft_may_set_agents(struct draft *draft, const struct team_settings *after, const struct team_settings *before);
+/* Each of the two is a key or a team, as the draft is, or NULL. */
+bool draft_may_set_storing(struct draft *draft, const void *after, const void *before);
 bool draft_check_bounds(struct draft *draft, const struct tenant *tenant, const void *before);
 /* Checks the bounds of a new token, and notes which teams or workspaces they mean. False: refused. */
 bool draft_bind_token(struct draft *draft, struct tenant *token, const struct config_node *tree);

@@ -49,6 +49,41 @@ bool draft_may_set_agents(struct draft *d, const struct team_settings *after, co
 		"agents: these settings run commands on developers' machines, so only an owner may change or remove them.");
 }
 
+static struct storing_settings storing_of(const struct draft *d, const void *item)
+{
+	if (!item)
+		return (struct storing_settings){{-1, -1}};
+	return d->ask->kind == TENANT_KEY ? ((const struct key_settings *)item)->storing
+					  : ((const struct team_settings *)item)->storing;
+}
+
+static bool stores(const struct draft *d, const struct key_settings *key, enum stored_part part)
+{
+	const struct workspace_settings *workspace =
+		tenancy_item(d->tenancy, TENANT_WORKSPACE, slice_of_string(key->workspace));
+	const struct team_settings *team = tenancy_item(d->tenancy, TENANT_TEAM, slice_of_string(key->team));
+
+	return workspace && storing_applies(&key->storing, team ? &team->storing : nullptr, &workspace->storing, part);
+}
+
+bool draft_may_set_storing(struct draft *d, const void *after, const void *before)
+{
+	if (role_may(d->ask->actor.role, ACTION_CHANGE_WORKSPACES) && !d->ask->actor.bounds)
+		return true;
+	for (enum stored_part part = 0; part < STORED_PARTS; part++) {
+		bool is_set = storing_of(d, after).parts[part] != storing_of(d, before).parts[part];
+		bool is_moved =
+			d->ask->kind == TENANT_KEY && before && stores(d, after, part) && !stores(d, before, part);
+
+		if (is_set || is_moved)
+			return draft_refuse(d, 403,
+				d->ask->actor.bounds ? SLICE("out_of_bounds") : SLICE("role_missing"),
+				is_set ? "retention" : "team",
+				"This would change whose prompts or responses are stored. Ask an admin of the whole gateway.");
+	}
+	return true;
+}
+
 /* ---- what the workspace or the team sets ---- */
 
 struct comparison {

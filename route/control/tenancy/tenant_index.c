@@ -197,7 +197,7 @@ static bool has_rules_for_keys(const struct team_settings *team)
 	if (!team)
 		return false;
 	return team->models.count != 1 || strcmp(team->models.list[0], "*") != 0 || team->tag_count ||
-	       team->routing.given || guardrails_are_given(&team->guardrails) ||
+	       team->routing.given || guardrails_are_given(&team->guardrails) || storing_is_given(&team->storing) ||
 	       person_budget_is_given(&team->users.budget) || person_limits_are_given(&team->users.limits);
 }
 

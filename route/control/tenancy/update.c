@@ -385,7 +385,7 @@ bool draft_remove(struct draft *d, const void *item, struct tenant *before)
 		return revoke_key(d, item, before);
 	if (!before)
 		return refuse_declared(d);
-	if (d->ask->kind == TENANT_TEAM && !draft_may_set_agents(d, NULL, item))
+	if (d->ask->kind == TENANT_TEAM && !(draft_may_set_agents(d, NULL, item) && draft_may_set_storing(d, NULL, item)))
 		return false;
 	if ((d->ask->kind == TENANT_TEAM || d->ask->kind == TENANT_WORKSPACE) && draft_is_used(d, before->id))
 		return false;

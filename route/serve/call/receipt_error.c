@@ -1,6 +1,6 @@
 /*
  * Why a call failed, as its receipt reports it. A receipt holds no prompt and no answer, so words that may quote either
- * are kept only where the workspace stores both. A provider's words are never here, but with the stored content.
+ * are kept only for a key that stores both. A provider's words are never here, but with the stored content.
  */
 
 #include "route/serve/call/shared.h"
@@ -18,9 +18,8 @@ static const struct {
 /* Under guardrails, stored content is masked, and these words would not be. */
 static bool may_quote_content(const struct call *call)
 {
-	const struct workspace_settings *workspace = call->request->workspace;
-
-	return workspace && workspace->store_prompts && workspace->store_responses && !call_has_guardrails(call);
+	return request_stores(call->request, STORED_PROMPTS) && request_stores(call->request, STORED_RESPONSES) &&
+	       !call_has_guardrails(call);
 }
 
 /* A provider's code may be any text, and a receipt's is a name to filter and sum by. */

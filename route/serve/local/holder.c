@@ -231,6 +231,19 @@ static void print_budgets(const struct request *request, const struct limit_user
 		text_usd(json, per_request_nusd);
 }
 
+static void print_retention(const struct request *request, struct text *json)
+{
+	const bool has_prompts = request_stores(request, STORED_PROMPTS),
+		   has_responses = request_stores(request, STORED_RESPONSES);
+
+	json_put_object(json, "retention");
+	json_put_bool(json, "store_prompts", has_prompts);
+	json_put_bool(json, "store_responses", has_responses);
+	if (json_put_known(json, "content_days", has_prompts || has_responses))
+		text_u64(json, stored_content_days(request->workspace));
+	text_char(json, '}');
+}
+
 static void print_me(const struct request *request, struct text *json)
 {
 	const struct key_settings *key = request->key;
@@ -250,6 +263,7 @@ static void print_me(const struct request *request, struct text *json)
 		json_put_string(json, "name", person->name);
 		text_char(json, '}');
 	}
+	print_retention(request, json);
 	json_put_bool(json, "sees_calls", key->scopes & SCOPE_RECEIPTS);
 	json_put_bool(json, "sees_models", key->scopes & SCOPE_MODELS);
 	json_put_u64(json, "personal_keys",

@@ -172,4 +172,14 @@ static inline struct timers *request_timers(const struct request *request)
 	return &request->worker->shard->timers;
 }
 
+/* Whether the prompts, or the responses, of the request's key are stored. */
+static inline bool request_stores(const struct request *request, enum stored_part part)
+{
+	const struct key_settings *key = request->key;
+
+	return request->workspace &&
+	       storing_applies(&key->storing, key->team_rules ? &key->team_rules->storing : nullptr,
+		       &request->workspace->storing, part);
+}
+
 #endif

@@ -102,6 +102,10 @@ Own usage:
       answer:
         key: { id: string, name: string, workspace: string, team: string | null, expires_at: time | null }
         user: { $or: [{ id: string, name: string }, null] }
+        retention:
+          store_prompts: boolean -- Whether the caller's prompts are stored, where admins can read them.
+          store_responses: boolean
+          content_days: integer | null -- For how long.
         sees_calls: boolean -- Whether the key has the scope receipts.
         sees_models: boolean -- Whether it has the scope models.
         personal_keys: integer -- How many keys of their own the caller may hold.

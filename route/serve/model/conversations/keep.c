@@ -297,22 +297,23 @@ static void add_answer(struct model_call *call, struct content *content)
 /* Recordings and speech are not kept. */
 void keep_content(struct model_call *call)
 {
-	const struct workspace_settings *workspace = call->request->workspace;
+	const bool has_prompt = request_stores(call->request, STORED_PROMPTS),
+		   has_response = request_stores(call->request, STORED_RESPONSES);
 	struct content content;
 	struct stored_scope scope;
 
-	if (!workspace || (!workspace->store_prompts && !workspace->store_responses))
+	if (!has_prompt && !has_response)
 		return;
 	content = (struct content){.request = SLICE_NONE};
-	if (workspace->store_prompts && !call->payload.is_form && call->payload.body.size)
+	if (has_prompt && !call->payload.is_form && call->payload.body.size)
 		content.request = call->payload.body;
-	if (workspace->store_responses)
+	if (has_response)
 		add_answer(call, &content);
 	if (call->base.outcome == OUTCOME_FAILED)
 		content.provider_message = call->base.error.provider_message;
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
-	if (call->request->trace && !workspace->residency) { /* the collector may be in any region */
+	if (call->request->trace && !call->request->workspace->residency) { /* the collector may be in any region */
 		call->request->trace->prints_content = call->request->settings->telemetry.content;
 		call->request->trace->stored = content;
 	}

@@ -1,4 +1,4 @@
-/* With `telemetry.content`, what the workspace stores of a call also becomes the messages of its attempts' spans. */
+/* With `telemetry.content`, what is stored of a call also becomes the messages of its attempts' spans. */
 #include "route/serve/model/conversations/keep.h"
 
 #include "core/json_write.h"

@@ -18,7 +18,6 @@ static bool screens(const struct guard *guard)
 
 void guard_watch_answer(struct model_call *call)
 {
-	const struct workspace_settings *workspace = call->request->workspace;
 	struct guard *guard = &call->base.guard->guard;
 	struct answer_guard *answer;
 
@@ -38,7 +37,7 @@ void guard_watch_answer(struct model_call *call)
 	answer->restored_events.editor = &answer->restorer.editor;
 	answer->restored_events.concerns = personal_concerns_restorer;
 	answer->screened_events.repeats = answer->restored_events.repeats = true;
-	answer->recording.bytes_max = workspace && workspace->store_responses ? CONTENT_BYTES_MAX : 0;
+	answer->recording.bytes_max = request_stores(call->request, STORED_RESPONSES) ? CONTENT_BYTES_MAX : 0;
 	call->base.guard->answer = answer;
 }
 

@@ -186,11 +186,10 @@ enum call_step step_read(struct call *base)
 /* Whether any of the request is stored when the stream ends. */
 static bool is_kept(const struct model_call *call)
 {
-	const struct workspace_settings *workspace = call->request->workspace;
 	const struct conversation *conversation = call->payload.conversation;
 
 	return call->session || (conversation && conversation_needs_input(conversation)) ||
-	       (workspace && workspace->store_prompts);
+	       request_stores(call->request, STORED_PROMPTS);
 }
 
 /*

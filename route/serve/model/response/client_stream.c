@@ -156,7 +156,7 @@ void client_stream_open(struct model_call *call)
 	stream->last_write_ns = request_now_ns(request);
 	if (call->session) /* it needs the whole answer, whose events are far longer than its text */
 		stream->recording.bytes_max = request->settings->http.max_body_bytes;
-	else if (request->workspace && request->workspace->store_responses)
+	else if (request_stores(request, STORED_RESPONSES))
 		stream->recording.bytes_max = CONTENT_BYTES_MAX;
 	timer_init(&stream->keepalive_timer, keep_alive);
 	if (request->settings->http.keepalive_ns)

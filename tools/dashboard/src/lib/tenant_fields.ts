@@ -133,6 +133,15 @@ const PEOPLE_KEY_FIELDS = [
   PROMPT_CACHE_FIELD,
 ].map((field) => ({ ...field, path: `people_key.${field.path}` }));
 
+const storingFields = (placeholder: string): Field[] => [
+  { path: "retention.store_prompts", label: "Store prompts", kind: "either", placeholder },
+  { path: "retention.store_responses", label: "Store responses", kind: "either", placeholder },
+];
+
+/** Of a team or a key. Only those who may change a workspace's retention may set them. */
+const ownStoringFields = () =>
+  may("PATCH /admin/workspaces/{id}") && !boundTo() ? grouped("Stored content", storingFields("Inherited")) : [];
+
 export const useTeamFields = (): Field[] => [
   useModelsField(),
   { path: "tags", label: "Tags of all its calls", kind: "tags", placeholder: "cost_center=4100" },
@@ -143,6 +152,7 @@ export const useTeamFields = (): Field[] => [
   ),
   ...EACH_PERSONS_MODELS,
   ...grouped("Calls of those who sign in", PEOPLE_KEY_FIELDS),
+  ...ownStoringFields(),
   ...useTenantPolicyFields(),
   ...grouped("Alerts", webhookFields("alerts.")),
 ];
@@ -172,8 +182,8 @@ export const useWorkspaceFields = (): Field[] => [
   ...headed("Data", [
     { path: "retention.receipts_days", label: "Retention (days)", kind: "number", placeholder: "90" },
     { path: "residency", label: "Residency", placeholder: "Any region" },
-    { path: "retention.store_prompts", label: "Store prompts", kind: "flag" },
-    { path: "retention.store_responses", label: "Store responses", kind: "flag" },
+    ...storingFields("Only where a team or key does"),
+    { path: "retention.content_days", label: "Store them for (days)", kind: "number", placeholder: "As receipts" },
     {
       path: "retention.client_addresses",
       label: "Store clients' addresses",
@@ -230,7 +240,7 @@ const OWNER_FIELD: Field = {
 };
 
 export function useKeyForm(tenants: Tenants) {
-  const settings: Field[] = [useModelsField(), ...KEY_SETTINGS, ...useTenantPolicyFields()];
+  const settings: Field[] = [useModelsField(), ...KEY_SETTINGS, ...ownStoringFields(), ...useTenantPolicyFields()];
   const fieldsIn = (workspace: string, team: string | null | undefined, place: Field[]): Field[] => [
     { path: "name", label: "Name", required: true },
     ...place,

@@ -16,7 +16,7 @@ export interface Team extends Stored, Bounded {
 export interface Workspace extends Stored, Bounded {
   plan: string;
   residency: string | null;
-  retention?: { store_prompts: boolean; store_responses: boolean };
+  retention?: { store_prompts: boolean | null; store_responses: boolean | null };
   users: Bounded & { header: string | null; from_body: boolean };
   tag_budgets: { tag: string; budget: Record<string, Nusd | null> }[];
 }

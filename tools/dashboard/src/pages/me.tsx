@@ -35,6 +35,7 @@ const RUNS_SHOWN = 10;
 interface Holder extends Allowance {
   key: { name: string; workspace: string; team: string | null; expires_at: string | null };
   user: { name: string } | null;
+  retention: { store_prompts: boolean; store_responses: boolean; content_days: number | null };
   sees_calls: boolean;
   sees_models: boolean;
   personal_keys: number;
@@ -282,6 +283,17 @@ function Models({ sees_models, personal_keys }: Holder) {
   );
 }
 
+function Stored({ store_prompts, store_responses, content_days: days }: Holder["retention"]) {
+  const what = [store_prompts && "prompts", store_responses && "responses"].filter(Boolean).join(" and ");
+  return days ? (
+    <Notice>
+      Your {what} are stored for {days === 1 ? "one day" : `${days} days`}, and the gateway's admins can read them.
+    </Notice>
+  ) : (
+    <p class="muted">Your prompts and responses are not stored for admins to read.</p>
+  );
+}
+
 function Overview() {
   const { data, error, loading } = useGet<Holder>("/v1/me", 0, bearer());
   const calls = useGet<List<Call>>(data?.sees_calls ? "/v1/me/calls" : null, 0, bearer());
@@ -318,6 +330,7 @@ function Overview() {
         {data && (
           <>
             {refused && <WhyRefused of={refused} />}
+            <Stored {...data.retention} />
             {!bearer() && data.personal_keys > 0 && (
               <OwnKeys max={data.personal_keys} team={data.key.team} teams={data.teams} />
             )}

@@ -219,7 +219,7 @@ function ContentCard({ receipt, content, load }: { receipt: Receipt; content: St
       about={
         content === undefined &&
         (storesNone
-          ? "The workspace stores no prompts or responses, unless it did at the time of this call."
+          ? `The workspace stores no prompts or responses. ${what} are kept only if retention.store_prompts or retention.store_responses applied to this call.`
           : `${what} are stored apart from the receipt. Reading them is audited.`)
       }
       actions={
@@ -228,7 +228,7 @@ function ContentCard({ receipt, content, load }: { receipt: Receipt; content: St
     >
       {content === null && (
         <Notice>
-          {what} of this call are not stored. A workspace stores them with retention.store_prompts and
+          {what} of this call are not stored. A workspace, a team or a key stores them with retention.store_prompts and
           retention.store_responses.
         </Notice>
       )}

@@ -500,7 +500,7 @@ export const editing = {
   "the workspace default is edited, and its balance reloads": within(emptyFolder, async (tab, world) => {
     await tab.open("workspaces");
     await tab.click("Edit", tab.row("default"));
-    await tab.submit({ "USD a month": "75", "Store prompts": true, "Enable fallbacks": ["No"] }, "Save");
+    await tab.submit({ "USD a month": "75", "Store prompts": ["Yes"], "Enable fallbacks": ["No"] }, "Save");
     const { budget, retention, routing } = await admin(world, "GET", "workspaces/default");
     assert.deepEqual(
       [budget.monthly_usd, retention.store_prompts, routing.fallback_enabled],

@@ -13,4 +13,8 @@ export const ALLOWED = [
     difference: /^PATCH, .*: lacks: (users\.)?budget\.reserve_output_tokens = 1024$/,
     changelog: "expect `null` for a `max_attempts` or `reserve_output_tokens` that nobody has set",
   },
+  {
+    difference: /^PATCH, .*: lacks: retention\.store_(prompts|responses) = false$/,
+    changelog: "expect `null` for a workspace's unset `store_prompts` and `store_responses`",
+  },
 ];

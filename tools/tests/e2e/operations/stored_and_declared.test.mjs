@@ -145,6 +145,7 @@ async function storeEverything(world) {
       audit_days: 300,
       store_prompts: true,
       store_responses: true,
+      content_days: 3,
       conversation_store: false,
       responses_ttl_seconds: 5,
       client_addresses: false,
@@ -188,6 +189,7 @@ async function storeEverything(world) {
     alerts: alerts(id),
     agents: { claude_code: { model: MODEL } },
     tags: { centre: "4712" },
+    retention: { store_prompts: false, store_responses: true },
     guardrails,
     routing: workspace.routing,
     people_key: {

@@ -13,6 +13,7 @@ function withNewDefaults(_, value) {
   const { retention } = value;
   if (retention.responses_ttl_seconds === 86400) retention.responses_ttl_seconds = 30 * 86400;
   if (retention.kept_bytes === 2 ** 30) retention.kept_bytes = null;
+  for (const name of ["store_prompts", "store_responses"]) if (retention[name] === false) retention[name] = null;
   return value;
 }
 

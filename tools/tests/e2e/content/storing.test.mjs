@@ -1,0 +1,170 @@
+// Whose prompts and responses are stored, who may decide that, for how long, and whose each span is.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http from "node:http";
+import { metric, receiptOf } from "../support/admin.mjs";
+import { until } from "../support/harness.mjs";
+import { CHAT, openTimed } from "../support/timed_world.mjs";
+
+const DAY_S = 86400;
+// Each key has its place, its own setting, and whether its prompts and its responses are stored.
+const KEYS = {
+  plain: ["", false, false],
+  app: ["retention: { store_prompts: true, store_responses: true }", true, true],
+  member: ["team: open, tags: { job: night }", true, false],
+  shy: ["team: open, retention: { store_prompts: false }", false, false],
+  bold: ["team: closed, retention: { store_prompts: true, store_responses: true }", false, true],
+  usual: ["workspace: all", true, true],
+  spared: ["workspace: all, team: private", false, true],
+  barred: ["workspace: none, team: eager, retention: { store_prompts: true }", false, false],
+};
+const secretOf = (name) => `${name}-key-for-tests-0123456789`;
+
+async function open(build) {
+  const exported = [],
+    collector = http.createServer(async (request, response) => {
+      exported.push(Buffer.concat(await request.toArray()));
+      response.end();
+    });
+  await once(collector.listen(0, "127.0.0.1"), "listening");
+  const world = await openTimed(
+    build,
+    `providers: [{ name: p, kind: openai_compatible, base_url: "ORIGIN/v1" }]
+models: [{ id: m, provider: p }]
+telemetry: { otlp_endpoint: "http://127.0.0.1:${collector.address().port}", otlp_interval_ms: 0, content: true }
+workspaces:
+  - { id: default, retention: { content_days: 7 } }
+  - { id: all, retention: { store_prompts: true, store_responses: true } }
+  - { id: none, retention: { store_prompts: false } }
+teams:
+  - { id: open, retention: { store_prompts: true } }
+  - { id: closed, retention: { store_prompts: false } }
+  - { id: private, workspace: all, retention: { store_prompts: false } }
+  - { id: eager, workspace: none, retention: { store_prompts: true } }
+keys:
+${Object.entries(KEYS)
+  .map(([name, [settings]]) => `  - { name: ${name}, secret: ${secretOf(name)}, ${settings} }`)
+  .join("\n")}
+`,
+  );
+  world.closers.push({ close: () => collector.close().closeAllConnections() });
+  return Object.assign(world, { exported: () => Buffer.concat(exported).toString("latin1") });
+}
+
+async function call(world, key, content, more) {
+  const { id, status } = await world.ask(CHAT, { model: "m", messages: [{ role: "user", content }], ...more }, { key });
+  assert.equal(status, 200);
+  await receiptOf(world, id);
+  return id;
+}
+
+const contentOf = (world, id) => world.admin("GET", `/receipts/${id}/content`);
+const rows = (world) => metric(world, "tollgate_sealed_rows");
+
+const tests = {
+  async "a false at any place holds, and the store, the spans and the key's holder agree"(world) {
+    const ids = {};
+    for (const name of Object.keys(KEYS))
+      ids[name] = [
+        await call(world, secretOf(name), `typed by ${name}`),
+        await call(world, secretOf(name), `typed by ${name}`, { stream: true }),
+      ];
+    const expectedRows = 2 * Object.values(KEYS).filter(([, prompts, responses]) => prompts || responses).length;
+    await until(async () => (await rows(world)) >= expectedRows, "the stored rows");
+    await until(
+      () => world.exported().split("gen_ai.operation.name").length > 2 * Object.keys(KEYS).length,
+      "all spans",
+    );
+    assert.equal(await rows(world), expectedRows);
+    for (const [name, [, prompts, responses]] of Object.entries(KEYS)) {
+      for (const id of ids[name]) {
+        const { json } = await contentOf(world, id);
+        assert.deepEqual([!!json.request, !!json.response], [prompts, responses], name);
+      }
+      assert.equal(world.exported().includes(`typed by ${name}`), prompts, name);
+      const { json } = await world.ask("/v1/me", undefined, { key: secretOf(name), method: "GET" });
+      const days = json.key.workspace === "all" ? 90 : 7;
+      assert.deepEqual(json.retention, {
+        store_prompts: prompts,
+        store_responses: responses,
+        content_days: prompts || responses ? days : null,
+      });
+    }
+  },
+
+  async "both spans of a call name its workspace, team, key, tags and external id"(world) {
+    const before = world.exported().length;
+    const { key_id } = await receiptOf(
+      world,
+      await call(world, secretOf("member"), "Hi", { metadata: { trace_id: "own-id" } }),
+    );
+    const count = (name, value) =>
+      world
+        .exported()
+        .slice(before)
+        .match(new RegExp(`tollgate\\.${name}.{4}${value}`, "gs"))?.length;
+    await until(() => count("external_id", "own-id") === 2, "both spans");
+    assert.deepEqual(
+      [count("workspace", "default"), count("team", "open"), count("key_id", key_id), count("tags", "job=night")],
+      [2, 2, 2, 2],
+    );
+  },
+
+  async "only an admin of the whole gateway decides what is stored"(world) {
+    const tokenOf = async (settings) => (await world.admin("POST", "/tokens", { name: "t", ...settings })).json.secret;
+    const retention = { store_prompts: true };
+    await world.admin("POST", "/teams", { id: "made", retention: { store_prompts: false } });
+    const { id } = (await world.admin("POST", "/keys", { name: "made" })).json;
+    const stored = (await world.admin("POST", "/keys", { name: "stored", retention })).json;
+    for (const settings of [{ role: "developer" }, { role: "admin", workspaces: ["default"] }]) {
+      const key = await tokenOf(settings),
+        ask = async (method, path, body) => (await world.ask(`/admin${path}`, body, { method, key })).status;
+      for (const request of [
+        ["POST", "/keys", { name: "new", retention }],
+        ["PATCH", `/keys/${id}`, { retention }],
+        ["PATCH", `/keys/${id}`, { team: "open" }],
+        ["PATCH", `/keys/${stored.id}`, { retention: null }],
+        ["PATCH", "/teams/made", { retention: { store_prompts: null } }],
+        ["DELETE", "/teams/made"],
+      ])
+        assert.equal(await ask(...request), 403, JSON.stringify([settings, request]));
+      assert.equal(await ask("PATCH", `/keys/${stored.id}`, { limits: { rpm: 99 } }), 200);
+    }
+    const key = await tokenOf({ role: "admin" }),
+      isStored = async () =>
+        (await world.ask("/v1/me", undefined, { key: stored.secret, method: "GET" })).json.retention.store_prompts;
+    await world.admin("PATCH", `/keys/${stored.id}`, { team: "made" });
+    await world.restart();
+    assert.equal(await isStored(), false);
+    await world.ask("/admin/teams/made", { retention: null }, { method: "PATCH", key });
+    assert.equal(await isStored(), true);
+  },
+
+  async "after content_days prompts are gone and receipts remain, also if it was set later"(world) {
+    await world.admin("POST", "/workspaces", { id: "later", retention: { store_prompts: true } });
+    const { secret } = (await world.admin("POST", "/keys", { name: "later", workspace: "later" })).json;
+    const ids = [await call(world, secretOf("app"), "Hi"), await call(world, secret, "Hi")];
+    const statuses = (suffix) =>
+      Promise.all(ids.map(async (id) => (await world.admin("GET", `/receipts/${id}${suffix}`)).status));
+    await world.pass(6 * DAY_S);
+    assert.deepEqual(await statuses("/content"), [200, 200]);
+    await world.pass(2 * DAY_S);
+    assert.deepEqual(await statuses("/content"), [404, 200]);
+    await world.admin("PATCH", "/workspaces/later", { retention: { content_days: 7 } });
+    assert.deepEqual(
+      [await statuses("/content"), await statuses("")],
+      [
+        [404, 404],
+        [200, 200],
+      ],
+    );
+    await world.admin(
+      "POST",
+      `/retention/sweep?confirm_date=${new Date(1000 * world.nowS()).toISOString().slice(0, 10)}`,
+    );
+    await world.pass(120);
+    await until(() => metric(world, "tollgate_sealed_expired_total"), "erased rows");
+  },
+};
+
+export const suites = [{ name: "storing", open, tests }];
