@@ -10,6 +10,7 @@
 //             "yaml path" relies on the file of `tollgate init`, which serves no metrics
 //             "yaml litellm" becomes config.yaml
 //             "yaml helm" only in containers.md, where `make test-chart` finds and installs it
+//             "yaml collector" may name only attributes that the reference of spans has
 //   json      must parse
 //   sql       only in reference/receipts.md, where `make test-engines` finds and runs it
 //   toml      only in coding-agents.md, where `make test-real` finds and uses it
@@ -347,6 +348,10 @@ const KINDS = {
   "js test": runTestFile,
   python: runPython,
   "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
+  "yaml collector": (_, text) => {
+    for (const [, name] of text.matchAll(/tollgate\.(\w+)/g))
+      assert.match(read("docs/reference/metrics.md"), new RegExp(`under \`tollgate\\.\`: .*\`${name}\``));
+  },
   "yaml helm": (_, text) => checkChartPage(text),
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
