@@ -115,6 +115,7 @@ static void derive_capabilities(struct settings_load *load, struct model_setting
 	struct strings *capabilities = &model->capabilities;
 	size_t count = 0;
 
+	model->has_catalog_capabilities = true;
 	while (capability_names[count])
 		count++;
 	capabilities->list = config_alloc(load->walk.memory, count, sizeof(*capabilities->list));

@@ -129,7 +129,7 @@ struct model_settings {
 	uint32_t listed_context_window;             /* as a wildcard's provider lists it; 0: not listed */
 	uint32_t quality_milli;
 	bool has_quality; /* The configuration sets the quality. */
-	bool has_catalog_quality;
+	bool has_catalog_quality, has_catalog_capabilities;
 	bool borrows_price; /* `price` was written for one of its deployments */
 	bool hosted;
 	bool from_wildcard;

@@ -2,6 +2,7 @@
  * Whole answers. A body is written behind room for its head, and the head then right before it, so nothing is moved
  * and both leave in one send.
  */
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/quota.h"
 
 #include "proto/http/http.h"
@@ -165,6 +166,8 @@ void mock_answer_planned_error(struct mock_connection *c)
 		text_u64(&t, plan->retry_after_s);
 		text_literal(&t, "\r\n");
 	}
+	if (c->request.maker && mock_maker_refuses(c, text_slice(&t)))
+		return;
 	if (plan->status == 429)
 		code = "rate_limit_exceeded";
 	else if (plan->status == 401)
@@ -182,6 +185,10 @@ void mock_usage(struct text *t, const struct mock_request *r, uint32_t completio
 {
 	uint64_t prompt_tokens = (uint64_t)r->prompt_tokens + r->cache.read_tokens;
 
+	if (r->maker) {
+		mock_maker_usage(t, r, completion_tokens);
+		return;
+	}
 	text_literal(t, "\"usage\":{\"prompt_tokens\":");
 	text_u64(t, prompt_tokens);
 	text_literal(t, ",\"completion_tokens\":");
@@ -235,11 +242,11 @@ static void write_choice(
 			text_char(t, '"');
 		}
 		if (r->plan.thinking)
-			text_literal(t, ",\"reasoning_content\":\"I have to name lanes.\"");
+			text_append(t, ",\"", mock_reasoning_member(r), "\":\"I have to name lanes.\"");
 		text_literal(t, ",\"refusal\":null,\"annotations\":[]}");
 	}
 	text_literal(t, ",\"logprobs\":null,\"finish_reason\":\"");
-	text_string(t, finish);
+	text_string(t, mock_finish_reason(r, finish));
 	text_literal(t, "\"}");
 }
 

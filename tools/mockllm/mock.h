@@ -11,6 +11,7 @@
  *   answer.c      whole answers;  vectors.c  embeddings;  stream.c  events;  encoding.c  their bytes
  *   anthropic.c   a provider's own format, where it is not OpenAI's: what it refuses;  anthropic_answer.c  what it says
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c, vertex.c   likewise
+ *   makers.c      what DeepSeek, Z.ai, OpenRouter and others do in their own way
  *   prompt_cache.c  what Claude's prompt cache reads and writes
  *   binding.c     thinking blocks that are bound to their conversation
  *   quota.c       an account's tokens a minute;  trouble.c  a model's bad seconds and minutes
@@ -117,7 +118,7 @@ struct mock_plan {
 	uint32_t reasoning_tokens, break_percent, turn; /* see pace.h */
 	uint32_t call_tokens;                           /* what a streamed chat counts for its tool calls */
 	bool no_usage, tool, parallel, empty_input, thinking, cached, error_first, json, safety, blocked;
-	bool wrong_finish, hidden_thinking, interleaved, too_long, agent;
+	bool wrong_finish, hidden_thinking, interleaved, too_long, agent, gives_up;
 	bool gzip, crlf, multiline, frames;
 	const struct mock_quirk *quirk;
 };
@@ -182,6 +183,7 @@ struct mock_quota_use {
 /* A request that passed the checks. Slices live until its answer has begun. */
 struct mock_request {
 	enum mock_path path;
+	const struct mock_maker *maker; /* of a chat; NULL: none of makers.h */
 	struct slice body;
 	uint64_t hash;         /* of the body: ids depend on it */
 	uint64_t content_hash; /* of messages, prompt or input: text and vectors depend on it, streamed or not */

@@ -81,6 +81,7 @@ static const struct {
 	{SLICE("hidden-thinking"), offsetof(struct mock_plan, hidden_thinking)},
 	{SLICE("interleaved"), offsetof(struct mock_plan, interleaved)},
 	{SLICE("too-long"), offsetof(struct mock_plan, too_long)},
+	{SLICE("gives-up"), offsetof(struct mock_plan, gives_up)},
 	{SLICE("agent"), offsetof(struct mock_plan, agent)},
 	{SLICE("gzip"), offsetof(struct mock_plan, gzip)},
 	{SLICE("crlf"), offsetof(struct mock_plan, crlf)},

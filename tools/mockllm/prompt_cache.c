@@ -175,7 +175,7 @@ static json_ref last_said(const struct json_parser *p)
 
 static bool has_image(const struct json_parser *p)
 {
-	static const char *const places[] = {"messages.*.content.*.?type=image", "messages.*.content.*.image",
+	static const char *const places[] = {"messages.*.content.*.?type=image|image_url", "messages.*.content.*.image",
 		"messages.*.content.*.content.*.?type=image", "messages.*.content.*.toolResult.content.*.image"};
 
 	for (size_t i = 0; i < countof(places); i++)
@@ -190,13 +190,20 @@ static void add_messages(struct prompt *prompt, const struct mock_request *r)
 		"tool_choice", "thinking", "toolConfig.toolChoice", "additionalModelRequestFields.thinking"};
 	const struct json_parser *p = prompt->p;
 	json_ref thoughts_from = mock_model_is(r, FORGETS_THOUGHTS) ? last_said(p) : 0;
+	json_ref first = mock_find(p, 0, "messages.*");
 
+	if (r->path == MOCK_CHAT &&
+		mock_find(p, first, "?role=system") != JSON_NONE) { /* it becomes Claude's `system` */
+		add_blocks(prompt, mock_find(p, first, "content"), true);
+		first = json_next(p, first);
+	}
 	for (size_t i = 0; i < countof(settings); i++)
 		add_setting(prompt, mock_text(p, mock_find(p, 0, settings[i])));
 	add_setting(prompt, has_image(p) ? SLICE("images") : SLICE(""));
-	for (json_ref m = mock_find(p, 0, "messages.*"); m != JSON_NONE; m = json_next(p, m)) {
+	for (json_ref m = first; m != JSON_NONE; m = json_next(p, m)) {
 		add_bytes(prompt, mock_string(p, m, "role"));
 		add_blocks(prompt, mock_find(p, m, "content"), m >= thoughts_from);
+		add_blocks(prompt, mock_find(p, m, "tool_calls"), true); /* of a chat completion */
 	}
 }
 

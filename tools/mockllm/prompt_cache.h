@@ -1,5 +1,5 @@
 /*
- * Claude's prompt cache, at Anthropic, Vertex and Bedrock, as their documentation describes it:
+ * Claude's prompt cache, at Anthropic, Vertex, Bedrock and OpenRouter, as their documentation describes it:
  *
  * - A prompt is a sequence of blocks: tools, system, messages. Only a marked block makes an entry, for the prefix that
  *   ends with it, and only from the model's minimum length on.

@@ -9,6 +9,7 @@
 #include "tools/mockllm/engines.h"
 #include "tools/mockllm/invoke.h"
 #include "tools/mockllm/kinds.h"
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/media.h"
 #include "tools/mockllm/pace.h"
 #include "tools/mockllm/prompt_cache.h"
@@ -426,6 +427,8 @@ static bool read_body(struct mock_connection *c, struct slice body)
 		mock_messages_plan_thinking(r, p);
 	if (r->path == MOCK_MESSAGES || r->path == MOCK_BEDROCK)
 		mock_prompt_cache_bill(c, p);
+	if (r->maker)
+		mock_maker_plan(c, p);
 	mock_quota_take(c, r->prompt_tokens, 0); /* unless a cache has done so */
 	return true;
 }
@@ -434,10 +437,12 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 {
 	struct mock_request *r = &c->request;
 	struct slice path = c->head.path;
+	const struct mock_maker *maker = mock_maker_take(&path);
 	const struct mock_engine *engine = mock_engine_take(&path);
 	bool bearer, get;
 
 	r->path = find_path(path);
+	r->maker = slice_ends_with(path, SLICE("/chat/completions")) ? maker : NULL;
 	if (engine && r->path == MOCK_COHERE_RERANK)
 		r->path = MOCK_RERANK;
 	r->at_vertex = r->path != MOCK_CHAT && mock_vertex_path(path) != MOCK_UNKNOWN;

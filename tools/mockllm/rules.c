@@ -1,6 +1,8 @@
 /* Which tables of rules apply to a request, the tests that rules share, and the refusal. */
 #include "tools/mockllm/rules.h"
 
+#include "tools/mockllm/makers.h"
+
 #include <ctype.h>
 
 enum { MESSAGE_BYTES = 400, QUOTED_BYTES = 100 };
@@ -27,7 +29,7 @@ static const struct table {
 	{CHATS, mock_chat_tool_rules, .of_tools = true},
 	{OPENAI_CHATS, mock_call_id_rules, .of_tools = true},
 	{API(CHAT), mock_deepseek_rules, .models = "deepseek-v4"},
-	{API(CHAT), mock_kimi_rules, .models = "kimi-k2.5"},
+	{API(CHAT), mock_kimi_rules, .models = "kimi-k2.5|kimi-k2.6|mimo-v2"},
 	{API(CHAT), mock_databricks_rules, .models = "databricks-"},
 	{CHATS, mock_qwen_rules, .models = "Qwen3.5|qwen3.5"},
 	{OPENAI_CHATS, mock_gpt_chat_rules, .models = GPT},
@@ -218,5 +220,7 @@ bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 		if (!check_table(c, p, table))
 			return false;
 	}
+	if (r->maker && r->maker->rules && !check_table(c, p, &(struct table){.rules = r->maker->rules}))
+		return false;
 	return check_schemas(c, p);
 }

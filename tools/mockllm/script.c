@@ -1,6 +1,7 @@
 /* Reads a script, and finds the step and the tool with which it answers a request. */
 #include "tools/mockllm/script.h"
 
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/prompt_cache.h"
 
 #include "tools/mockllm/rules.h"
@@ -282,10 +283,10 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 	r->plan.thinking = step->thinking_tokens > 0;
 	if (r->path == MOCK_MESSAGES)
 		mock_messages_plan_thinking(r, p);
-	turn.thinks = r->plan.thinking;
+	turn.thinks = r->plan.thinking && !mock_maker_stops_thinking(r, p);
 	turn.thinking_tokens = turn.thinks ? (uint64_t)step->thinking_tokens : 0;
 	count_tokens(&turn, r, step == script->steps);
-	if (r->path != MOCK_MESSAGES && c->mock->options->prompt_cache)
+	if (r->path != MOCK_MESSAGES && !mock_caches_by_marks(r) && c->mock->options->prompt_cache)
 		mock_prompt_cache_bill_unasked(c, p);
 	if (c->mock->options->prompt_cache)
 		take_cache_use(&turn, r);

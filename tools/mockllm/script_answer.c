@@ -8,12 +8,14 @@
  *   $S a search's sources, if they are asked for   $+ nothing, but $x counts on   $J Claude's verdict on its call
  *   $Y the tokens that Google Search retrieved   $Z all tokens with those   $B billed searches
  *   $K what a paced thought adds to its signature   $H written for an hour   $M for minutes
+ *   $k a maker's thought in a chat   $t its member
  *   $(A|B) A, or B if the limit has ended the turn
  */
 #include "tools/mockllm/script.h"
 
 #include "core/utf8.h"
 #include "proto/llm/bedrock/tests/event_writer.h"
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/pace.h"
 
 #include <assert.h>
@@ -187,7 +189,7 @@ static const struct form responses = {
 #define TOOL_CALL(members) CHOICE("'tool_calls':[{'index':0," members "}]", "null")
 
 static const struct form chat = {
-	.begin = CHOICE("'role':'assistant','content':''", "null"),
+	.begin = CHOICE("'role':'assistant','content':''", "null") "$k",
 	.blocks[MOCK_TURN_TEXT] = {NULL, CHOICE("'content':$p", "null"), CHOICE("", "'$(stop|length)'")},
 	.blocks[MOCK_TURN_CALL] = {TOOL_CALL("'id':'call_$d','type':'function','function':{'name':$n,'arguments':''}"),
 		TOOL_CALL("'function':{'arguments':$p}"), CHOICE("", "'$(tool_calls|length)'")},
@@ -315,6 +317,12 @@ static void write_value(struct writer *w, char letter)
 		break;
 	case '+':
 		w->items_done++;
+		break;
+	case 'k':
+		expand(w, r->maker && w->turn->thinks ? CHOICE("'$t':'Let me think.'", "null") : NULL);
+		break;
+	case 't':
+		text_string(&w->t, mock_reasoning_member(r));
 		break;
 	case 'G':
 		expand(w, mock_gemini_signs(r) ? ",'thoughtSignature':'" MOCK_GEMINI_SIGNATURE "'" : NULL);

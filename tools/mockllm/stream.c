@@ -2,6 +2,7 @@
  * Event streams. The event of a token is rendered once, with its chunk frame; each one sent is a copy of it with six
  * bytes of word and a digit of choice patched in, because every word has the same size.
  */
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/quota.h"
 
 #include <assert.h>
@@ -37,7 +38,7 @@ static size_t write_choice_head(struct text *t, unsigned choice)
 static void write_suffix(struct text *t, const struct mock_request *r, const char *finish)
 {
 	text_literal(t, ",\"logprobs\":null,\"finish_reason\":");
-	text_json_or_null(t, slice_of_string(finish));
+	text_json_or_null(t, slice_of_string(finish ? mock_finish_reason(r, finish) : NULL));
 	text_literal(t, "}]");
 	if (r->include_usage)
 		text_literal(t, ",\"usage\":null");
@@ -196,6 +197,14 @@ static bool is_agent(const struct mock_request *r)
 	return r->plan.agent && r->path == MOCK_CHAT;
 }
 
+static void add_thought(struct mock_connection *c, unsigned choice)
+{
+	LOCAL_TEXT(delta, 80);
+
+	text_append(&delta, ",\"delta\":{\"", mock_reasoning_member(&c->request), "\":\"I have to name lanes.\"}");
+	add_event(c, choice, text_slice(&delta), NULL);
+}
+
 void mock_stream_begin(struct mock_connection *c)
 {
 	const struct mock_request *r = &c->request;
@@ -221,7 +230,7 @@ void mock_stream_begin(struct mock_connection *c)
 	for (unsigned i = 0; chat && i < r->choices; i++)
 		add_event(c, i, SLICE(",\"delta\":{\"role\":\"assistant\",\"content\":\"\",\"refusal\":null}"), NULL);
 	for (unsigned i = 0; chat && r->plan.thinking && i < r->choices; i++)
-		add_event(c, i, SLICE(",\"delta\":{\"reasoning_content\":\"I have to name lanes.\"}"), NULL);
+		add_thought(c, i);
 	for (unsigned i = 0; chat && r->plan.json && i < r->choices; i++)
 		add_event(c, i, SLICE(",\"delta\":{\"content\":\"" MOCK_JSON "\"}"), NULL);
 	for (unsigned i = 0; chat && r->plan.tool && i < r->choices; i++)

@@ -76,6 +76,10 @@ static int read_tool_use(struct chat_reading *r, struct chat_part *part, json_re
 	part->arguments = chat_member_json(r->p, block, SLICE("input"));
 	if (!part->id.size || !part->name.size)
 		return refuse_message(r, SLICE("A block of type tool_use needs an id and a name."));
+	if (slice_starts_with(part->arguments, SLICE("\"{"))) { /* the text of an input that a limit has cut */
+		chat_drop(r->chat, SLICE("arguments"));
+		part->arguments = SLICE_NONE;
+	}
 	if (!part->arguments.data)
 		part->arguments = SLICE("{}");
 	if (part->arguments.data[0] != '{')

@@ -16,6 +16,7 @@ enum chat_finish { CHAT_FINISH_NONE, CHAT_FINISH_STOP, CHAT_FINISH_LENGTH, CHAT_
 struct slice chat_finish_name(enum chat_finish finish);
 enum chat_finish chat_finish_of(struct slice name); /* an unknown name is a stop */
 bool chat_finish_interrupts(struct slice name);     /* the name maps to a stop, but is no known natural end */
+bool chat_finish_fails(struct slice name);          /* its maker documents it as a failure, like "error" */
 
 /* How the client's API shows a web search: see search.h. */
 enum chat_search_form : uint8_t { CHAT_SEARCH_BY_CITATIONS, CHAT_SEARCH_BY_ITEMS, CHAT_SEARCH_BY_BLOCKS };
@@ -29,8 +30,9 @@ struct chat_answer {
 	enum chat_finish finish;
 	struct usage usage;
 	uint64_t output_bytes;
-	bool hollow;      /* as in struct api_answer */
-	bool interrupted; /* by chat_finish_interrupts() */
+	struct slice finish_word; /* as a chat completion has it; NULL data: it was none */
+	bool hollow;              /* as in struct api_answer */
+	bool interrupted;         /* by chat_finish_interrupts() */
 };
 
 bool chat_is_interrupted(const struct chat_answer *answer); /* any of its choices */
@@ -160,6 +162,7 @@ struct chat_reader {
 	bool text_told, image_told, annotated;          /* in chunks of chat completions */
 	struct held_detail *first_detail, *last_detail; /* of proto/llm/openai/chat_details.c */
 	struct chat_others *others;                     /* of the passing call whose event is being told */
+	struct slice finish_word;                       /* as in struct chat_answer, while a finish is being told */
 	struct source_marks *marks;                     /* of proto/llm/openai/chat_citations.c */
 	struct chat_search_reading *search;             /* of search.h */
 	struct usage usage;                             /* present: as far as it is known */

@@ -270,6 +270,30 @@ struct slice chat_finish_name(enum chat_finish finish)
 	return finishes[finish];
 }
 
+/* The makers' own words for an end that OpenAI has a word for. */
+static const struct {
+	struct slice name;
+	enum chat_finish finish;
+} other_finishes[] = {
+	{SLICE_INIT("function_call"), CHAT_FINISH_TOOLS},
+	{SLICE_INIT("model_length"), CHAT_FINISH_LENGTH},                  /* Mistral */
+	{SLICE_INIT("model_context_window_exceeded"), CHAT_FINISH_LENGTH}, /* Z.ai */
+	{SLICE_INIT("sensitive"), CHAT_FINISH_FILTER},                     /* Z.ai */
+};
+
+bool chat_finish_fails(struct slice name)
+{
+	static const char *const failures[] = {
+		"network_error",                           /* Z.ai */
+		"insufficient_system_resource", "aborted", /* DeepSeek */
+		"abort",                                   /* vLLM, SGLang */
+		"repetition",                              /* vLLM */
+		NULL,
+	};
+
+	return slice_is_among(name, failures);
+}
+
 enum chat_finish chat_finish_of(struct slice name)
 {
 	if (!name.data)
@@ -279,12 +303,13 @@ enum chat_finish chat_finish_of(struct slice name)
 			return (enum chat_finish)i;
 	if (!name.size) /* as some servers say that it goes on */
 		return CHAT_FINISH_NONE;
-	if (slice_equal(name, SLICE("model_length"))) /* Mistral's, of the context window */
-		return CHAT_FINISH_LENGTH;
-	return slice_equal(name, SLICE("function_call")) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
+	for (size_t i = 0; i < countof(other_finishes); i++)
+		if (slice_equal(name, other_finishes[i].name))
+			return other_finishes[i].finish;
+	return CHAT_FINISH_STOP;
 }
 
-/* Servers have many words for giving up: vLLM's "abort", DeepSeek's "insufficient_system_resource" and others. */
+/* A word that nobody documents may be one for giving up, too. */
 bool chat_finish_interrupts(struct slice name)
 {
 	static const char *const natural[] = {"stop", "stop_sequence", "end_turn", "end", "eos", "eos_token",

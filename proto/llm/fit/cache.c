@@ -43,6 +43,8 @@ static bool takes_marks(const struct fit *fit, bool on_tool)
 
 	if (fit->rules->cache_marks == FIT_MARKS_BREAKPOINTS)
 		return traits->takes_cache_breakpoints && !fit->target->old_version && !on_tool;
+	if (fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
+		return traits->vendor == VENDOR_ANTHROPIC && !(fit->refused_extras & FIT_EXTRA_MARKS);
 	if (fit->rules->cache_marks == FIT_MARKS_BY_VENDOR &&
 		(traits->lacks_prompt_cache || traits->converse_refuses_cache_points))
 		return false;
@@ -57,6 +59,8 @@ bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part)
 {
 	if (part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING)
 		return false;
+	if (fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
+		return part->kind != CHAT_TOOL_CALL;
 	if (fit->rules->cache_marks != FIT_MARKS_BY_VENDOR)
 		return true;
 	if (part->kind == CHAT_FILE)
@@ -73,7 +77,10 @@ static void fit_lifetime(struct fit *fit, struct slice *mark)
 	fit_note(fit, SLICE("cache_control.ttl"));
 }
 
-/* A tool result is marked as a whole. OpenAI marks only content, so there its last part gets the mark. */
+/*
+ * A tool result is marked as a whole. OpenAI and OpenRouter mark only content, so there its last part gets the mark.
+ * Other proxies copy such a mark to a place where Anthropic refuses it.
+ */
 static void fit_part(struct marks *marks, struct chat_part *part)
 {
 	bool only_content = marks->fit->rules->cache_marks == FIT_MARKS_BREAKPOINTS;
@@ -81,7 +88,7 @@ static void fit_part(struct marks *marks, struct chat_part *part)
 
 	for (struct chat_part *inner = part->content.first; inner; inner = inner->next)
 		move_mark(&inner->cache_control, &part->cache_control);
-	if (only_content && part->content.last) {
+	if ((only_content || marks->fit->rules->marks_contents) && part->content.last) {
 		move_mark(&part->cache_control, &part->content.last->cache_control);
 		part = part->content.last;
 	}
@@ -108,4 +115,6 @@ void fit_cache_marks(struct fit *fit)
 	for (struct chat_message *message = chat->messages; message; message = message->next)
 		for (struct chat_part *part = message->parts.first; part; part = part->next)
 			fit_part(&marks, part);
+	if (marks.count && fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
+		fit->sent_extras |= FIT_EXTRA_MARKS;
 }

@@ -31,7 +31,9 @@ static bool wants_marks(const struct fit *fit)
 	enum fit_cache_marks marks = fit->rules->cache_marks;
 	bool is_claude = fit->target->traits.vendor == VENDOR_ANTHROPIC;
 
-	return (marks == FIT_MARKS_BLOCKS || (marks == FIT_MARKS_BY_VENDOR && is_claude)) && may_be_cached(fit);
+	if (marks == FIT_MARKS_BY_VENDOR || marks == FIT_MARKS_FOR_CLAUDE)
+		return is_claude && may_be_cached(fit);
+	return marks == FIT_MARKS_BLOCKS && may_be_cached(fit);
 }
 
 /* Azure also serves other vendors' models, which refuse the key. */
@@ -177,12 +179,28 @@ static void place_turns(struct passthrough *passthrough, json_ref messages)
 	}
 }
 
+static bool lacks_marks(const struct passthrough *passthrough, json_ref tools, json_ref system, json_ref messages)
+{
+	const struct json_parser *p = passthrough->p;
+
+	return wants_marks(passthrough->fit) && !chat_member_json(p, 0, SLICE("cache_control")).data &&
+	       !list_has_mark(p, tools) && !list_has_mark(p, system) && !list_has_mark(p, messages);
+}
+
+struct slice fit_added_top_mark(struct passthrough *passthrough, json_ref tools, json_ref messages)
+{
+	if (json_member(passthrough->p, 0, SLICE("cache_control")) != JSON_NONE ||
+		!lacks_marks(passthrough, tools, JSON_NONE, messages))
+		return SLICE_NONE;
+	passthrough->fit->uses_prompt_cache = true;
+	return SLICE(MARK_MEMBER);
+}
+
 void fit_place_marks(struct passthrough *passthrough, json_ref tools, json_ref system, json_ref messages)
 {
 	const struct json_parser *p = passthrough->p;
 
-	if (!wants_marks(passthrough->fit) || chat_member_json(p, 0, SLICE("cache_control")).data ||
-		list_has_mark(p, tools) || list_has_mark(p, system) || list_has_mark(p, messages))
+	if (!lacks_marks(passthrough, tools, system, messages))
 		return;
 	passthrough->adds_marks = true;
 	for (json_ref tool = chat_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool))

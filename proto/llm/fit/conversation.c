@@ -46,9 +46,17 @@ static bool keeps_place(const struct fit *fit, struct chat_part *part)
 	return part->text.size > 0;
 }
 
+/* Chat templates put a tool loop's reasoning into the prompt. Closed models read only their own signed reasoning. */
+static bool returns_reasoning(const struct fit *fit)
+{
+	return fit->rules->returns_reasoning && !(fit->refused_extras & FIT_EXTRA_REASONING) &&
+	       fit->target->traits.thinking != THINKING_NEVER && fit_is_open_model(fit);
+}
+
 static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 {
-	if (part->kind == CHAT_THINKING && fit_wants_reasoning(fit))
+	if (part->kind == CHAT_THINKING &&
+		(fit_wants_reasoning(fit) || (!part->signature.size && part->text.size && returns_reasoning(fit))))
 		return true;
 	if (part->kind == CHAT_THINKING && !part->signature.size && fit->rules->takes_unsigned_thoughts &&
 		fit->target->traits.thinking != THINKING_NEVER)
@@ -91,6 +99,12 @@ static bool keeps_media(struct fit *fit, struct chat_part *part)
 	if (part->generated && (!fit->target->traits.makes_images || fit->rules->signatures != FIT_SIGNATURES_GEMINI)) {
 		fit_note(fit, part->name);
 		return false;
+	}
+	if (fit->lacks_media & (part->kind == CHAT_IMAGE ? CHAT_VISION : CHAT_FILES) && !part->generated) {
+		*part = (struct chat_part){
+			.kind = CHAT_TEXT, .text = SLICE(FIT_UNSEEN_MEDIA), .cache_control = part->cache_control};
+		fit_note(fit, FIT_UNSEEN_MEDIA_PARAM);
+		return true;
 	}
 	part->media_type = fit_media_type(fit, part->media_type);
 	fit_citable(fit, part);
@@ -149,7 +163,7 @@ static void fit_parts(struct fit *fit, struct chat_parts *parts)
 	*parts = kept;
 }
 
-/* Joins thoughts into the one reasoning_content that a tool call needs, even if another model made the call. */
+/* Joins thoughts into the one member that a message has for them. It may be empty, if another model made a call. */
 static void join_thoughts(struct fit *fit, struct chat_message *message)
 {
 	struct chat_part *thought = fit_alloc(fit, sizeof(*thought));
@@ -173,6 +187,8 @@ static void join_thoughts(struct fit *fit, struct chat_message *message)
 	}
 	thought->kind = CHAT_THINKING;
 	thought->text = text_slice(&joined);
+	thought->name = slice_of_string(fit->rules->reasoning_member);
+	fit->sent_extras |= FIT_EXTRA_REASONING;
 	message->parts = parts;
 }
 
@@ -282,6 +298,10 @@ static void move_media_to_user(struct fit *fit, struct chat_message *results)
 			append(part->kind == CHAT_TEXT ? &texts : &media, part);
 		}
 		result->content = texts;
+		if (media.last && result->cache_control.data) { /* the mark stays behind all that it covered */
+			media.last->cache_control = result->cache_control;
+			result->cache_control = SLICE_NONE;
+		}
 	}
 	if (!media.first)
 		return;
@@ -417,8 +437,10 @@ void fit_conversation(struct fit *fit)
 			fit_unwrap_signatures(fit, &m->parts);
 		fit_parts(fit, &m->parts);
 	}
-	for (struct chat_message *m = chat->messages; m && fit_wants_reasoning(fit); m = m->next)
-		if (chat_find_part(&m->parts, CHAT_TOOL_CALL) || chat_find_part(&m->parts, CHAT_THINKING))
+	for (struct chat_message *m = chat->messages; m && fit->rules->reasoning_member; m = m->next)
+		if (m->role == CHAT_ASSISTANT &&
+			(chat_find_part(&m->parts, CHAT_THINKING) ||
+				(fit_wants_reasoning(fit) && chat_find_part(&m->parts, CHAT_TOOL_CALL))))
 			join_thoughts(fit, m);
 	for (struct chat_message *m = chat->messages; m; m = m->next)
 		if (m->role == CHAT_ASSISTANT && chat_find_part(&m->parts, CHAT_TOOL_CALL))

@@ -13,6 +13,9 @@
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/fit/rules.h"
 
+/* What a kind is sent by its rules, although some of its models or servers refuse it. */
+enum fit_extra { FIT_EXTRA_MARKS = 1, FIT_EXTRA_REASONING = 2, FIT_EXTRA_SWITCH = 4 };
+
 struct fit {
 	const struct fit_rules *rules;
 	const struct chat_target *target;
@@ -23,11 +26,15 @@ struct fit {
 	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
 	bool keeps_format;       /* the request is never translated, so no tool can stand in for its format */
 	bool refuses_agent_messages;
-	bool in_own_api;     /* the client and the provider speak one API */
-	bool lists_call_ids; /* in `call_ids` */
-	bool answers_anew;   /* a last message of the assistant is no prefill, and needs a user turn behind it */
-	bool keeps_way;      /* it was priced at the tier that it names, and in its own API at its speed and place */
+	bool in_own_api;        /* the client and the provider speak one API */
+	bool lists_call_ids;    /* in `call_ids` */
+	bool answers_anew;      /* a last message of the assistant is no prefill, and needs a user turn behind it */
+	bool keeps_way;         /* it was priced at the tier that it names, and in its own API at its speed and place */
+	uint8_t refused_extras; /* enum fit_extra */
+	uint32_t lacks_media;   /* CHAT_VISION, CHAT_FILES: a sentence replaces them. Only tools' results have any. */
 	/* Results, zero at first. */
+	uint8_t sent_extras;
+	bool has_own_switch;         /* it passes, and has its provider's switch for thinking */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
 	struct fit_known_word *seen_ids, *sent_parameters; /* the second by the client's names */

@@ -9,6 +9,9 @@
 /* Stands where a provider wants a turn that the conversation lacks. */
 #define FIT_EMPTY_TURN "(empty)"
 
+#define FIT_UNSEEN_MEDIA "[The tool returned an image or a file here, which this model cannot read.]"
+#define FIT_UNSEEN_MEDIA_PARAM SLICE("tool_result.media")
+
 /* fit.c */
 [[nodiscard]] void *fit_alloc(struct fit *fit, size_t size); /* zeroed, or NULL */
 struct slice fit_join(struct fit *fit, struct slice a, struct slice b, struct slice c);
@@ -19,9 +22,21 @@ bool fit_open_changes(struct fit *fit);
 void fit_note(struct fit *fit, struct slice name);
 void fit_drop(struct fit *fit, struct slice *value, struct slice name); /* clears *value, and notes it if it was set */
 
+/* Whether the model gets any maker's reasoning back, since it refuses a tool call without some. */
 static inline bool fit_wants_reasoning(const struct fit *fit)
 {
-	return fit->target->traits.wants_reasoning_back && fit->rules->takes_reasoning_content;
+	return fit->target->traits.wants_reasoning_back && fit->rules->reasoning_member &&
+	       !(fit->refused_extras & FIT_EXTRA_REASONING);
+}
+
+/* Whether it may be one whose weights are public, so that any server can run it from its chat template. */
+static inline bool fit_is_open_model(const struct fit *fit)
+{
+	const struct chat_target *target = fit->target;
+
+	if (target->traits.vendor == VENDOR_OPENAI || target->traits.vendor == VENDOR_GOOGLE)
+		return slice_contains(target->model, SLICE("gpt-oss")) || slice_contains(target->model, SLICE("gemma"));
+	return target->traits.vendor != VENDOR_ANTHROPIC;
 }
 
 /* identifiers.c: each returns its argument where that fits. */

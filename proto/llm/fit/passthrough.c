@@ -183,6 +183,7 @@ static struct slice *option_of(struct chat *chat, enum field field)
 static void read_options(const struct root *root, struct chat *chat)
 {
 	const struct json_parser *p = root->passthrough.p;
+	struct fit *fit = root->passthrough.fit;
 	struct slice choice = chat_member_text(p, value_of(root, TOOL_CHOICE), SLICE("type"));
 	json_ref effort = effort_value(root);
 
@@ -197,8 +198,12 @@ static void read_options(const struct root *root, struct chat *chat)
 	chat->from_messages = root->passthrough.api == API_MESSAGES;
 	if (chat->from_messages && json_of(root, THINKING).data)
 		chat_read_thinking(chat, p, root->values[THINKING]);
-	if (slice_equal(choice, SLICE("any")) || slice_equal(choice, SLICE("tool")))
+	if (slice_equal(choice, SLICE("any")) || slice_equal(choice, SLICE("tool")) ||
+		slice_equal(choice, SLICE("function")) ||
+		slice_equal(json_of(root, TOOL_CHOICE), SLICE("\"required\"")))
 		chat->choice = CHAT_CHOICE_REQUIRED;
+	if (fit->rules->thinking_switch)
+		fit->has_own_switch = json_member(p, 0, slice_of_string(fit->rules->thinking_switch)) != JSON_NONE;
 }
 
 static struct slice map_effort(struct passthrough *passthrough, json_ref effort)
@@ -283,6 +288,8 @@ static void edit_options(struct root *root, struct chat *chat)
 		edit(root, root->values[limit], fit_number(root->passthrough.fit, chat->max_tokens));
 	if (root->passthrough.api == API_CHAT_COMPLETIONS) {
 		map_field(root, REASONING_EFFORT, map_effort);
+		if (chat->own_members.size)
+			json_insert(root->edits, root->passthrough.p, 0, slice_after(chat->own_members, 1));
 	} else if (root->passthrough.api == API_RESPONSES) {
 		map_field(root, REASONING, map_reasoning);
 	} else {
@@ -296,7 +303,8 @@ static bool may_change_options(const struct root *root)
 	const struct chat_target *target = root->passthrough.fit->target;
 	const struct model_traits *traits = &target->traits;
 
-	if (root->found >> REASONING_EFFORT)
+	if (root->found >> REASONING_EFFORT ||
+		(root->found & 1u << TOOL_CHOICE && root->passthrough.fit->rules->forces_without_thinking))
 		return true;
 	if (root->found >> TEMPERATURE &&
 		(!target->sampling || traits->sampling == SAMPLING_AT_EFFORT_NONE || traits->refuses_stop ||
@@ -383,8 +391,12 @@ static bool edit_format(struct root *root)
 static void use_prompt_cache(struct root *root)
 {
 	struct passthrough *passthrough = &root->passthrough;
-	struct slice key = fit_added_cache_key(passthrough->fit);
+	struct slice key = fit_added_cache_key(passthrough->fit), mark = SLICE_NONE;
 
+	if (passthrough->fit->rules->marks_contents)
+		mark = fit_added_top_mark(passthrough, value_of(root, TOOLS), value_of(root, MESSAGES));
+	if (mark.data)
+		json_insert(root->edits, passthrough->p, 0, mark);
 	if (passthrough->api == API_MESSAGES)
 		fit_place_marks(passthrough, value_of(root, TOOLS), value_of(root, SYSTEM), value_of(root, MESSAGES));
 	else if (value_of(root, PROMPT_CACHE_KEY) != JSON_NONE)

@@ -16,6 +16,23 @@ static struct slice map_id(struct passthrough *passthrough, json_ref id)
 	return fit_map_text(passthrough, id, fit_id(passthrough->fit, json_string(passthrough->p, id), kind));
 }
 
+/* A part or a block of any API. Planning has refused a request whose media lie outside the results of tools. */
+static struct slice map_unseen(struct passthrough *passthrough, json_ref part)
+{
+	static const char *const images[] = {"image", "image_url", "input_image", NULL};
+	static const char *const files[] = {"document", "file", "input_file", NULL};
+	struct slice type = chat_member_text(passthrough->p, part, SLICE("type"));
+	uint32_t need = slice_is_among(type, images) ? CHAT_VISION : slice_is_among(type, files) ? CHAT_FILES : 0;
+
+	if (!(need & passthrough->fit->lacks_media) ||
+		chat_is_type(passthrough->p, json_member(passthrough->p, part, SLICE("source")), "text"))
+		return FIT_SAME;
+	fit_note(passthrough->fit, FIT_UNSEEN_MEDIA_PARAM);
+	if (passthrough->api == API_RESPONSES)
+		return SLICE("{\"type\":\"input_text\",\"text\":\"" FIT_UNSEEN_MEDIA "\"}");
+	return SLICE("{\"type\":\"text\",\"text\":\"" FIT_UNSEEN_MEDIA "\"}");
+}
+
 /* ---- chat completions ---- */
 
 static struct slice map_call_member(struct passthrough *passthrough, json_ref member)
@@ -53,7 +70,10 @@ static struct slice map_part_member(struct passthrough *passthrough, json_ref me
 
 static struct slice map_part(struct passthrough *passthrough, json_ref part)
 {
-	return fit_map(passthrough, part, map_part_member);
+	struct slice unseen = passthrough->fit->lacks_media ? map_unseen(passthrough, part) : FIT_SAME;
+
+	return unseen.data || !passthrough->fit->rules->message_fields ? unseen
+								       : fit_map(passthrough, part, map_part_member);
 }
 
 /* Whether the member came from another provider's response, so that this provider cannot read it. */
@@ -75,7 +95,7 @@ static struct slice map_chat_member(struct passthrough *passthrough, json_ref me
 
 	if (known && !slice_is_among(key, known))
 		return fit_map_drop(passthrough, member);
-	if (known && slice_equal(key, SLICE("content")))
+	if ((known || passthrough->fit->lacks_media) && slice_equal(key, SLICE("content")))
 		return fit_map(passthrough, member, map_part);
 	if (slice_equal(key, SLICE("tool_calls"))) {
 		if (fit_wants_placeholder(passthrough->fit))
@@ -92,7 +112,8 @@ static struct slice map_chat_message(struct passthrough *passthrough, json_ref m
 	const struct fit *fit = passthrough->fit;
 	struct slice mapped = fit_map(passthrough, message, map_chat_member);
 
-	if (fit_wants_reasoning(fit) && json_member(passthrough->p, message, SLICE("tool_calls")) != JSON_NONE &&
+	if (fit_wants_reasoning(fit) && strcmp(fit->rules->reasoning_member, "reasoning_content") == 0 &&
+		json_member(passthrough->p, message, SLICE("tool_calls")) != JSON_NONE &&
 		json_member(passthrough->p, message, SLICE("reasoning_content")) == JSON_NONE)
 		return fit_map_add(passthrough, message, mapped, SLICE("\"reasoning_content\":\"\""));
 	return mapped;
@@ -114,6 +135,8 @@ static struct slice map_item_member(struct passthrough *passthrough, json_ref me
 {
 	if (passthrough->fit->without_signatures && fit_key_is(passthrough, member, "id"))
 		return FIT_REMOVED;
+	if (passthrough->fit->lacks_media && fit_key_is(passthrough, member, "output"))
+		return fit_map(passthrough, member, map_unseen);
 	return fit_key_is(passthrough, member, "call_id") ? map_id(passthrough, member)
 							  : fit_map_named(passthrough, member);
 }
@@ -131,6 +154,13 @@ static bool is_bridged_reasoning(const struct json_parser *p, json_ref item)
 		return slice_starts_with(encrypted, RESPONSES_SIGNATURE_MARK) ||
 		       slice_starts_with(encrypted, RESPONSES_REDACTED_MARK);
 	return !id.size || memchr(id.data, '_', id.size) != memrchr(id.data, '_', id.size);
+}
+
+/* Servers of open models take a thought's text back as `content`, which no bridged answer has. They need no id. */
+static bool is_open_reasoning(const struct passthrough *passthrough, json_ref item)
+{
+	return fit_is_open_model(passthrough->fit) &&
+	       chat_first(passthrough->p, json_member(passthrough->p, item, SLICE("content"))) != JSON_NONE;
 }
 
 /* OpenAI refuses a compaction item that it has not encrypted. */
@@ -210,7 +240,8 @@ static struct slice map_item(struct passthrough *passthrough, json_ref item)
 		return map_compaction(passthrough, item);
 	if (!slice_equal(type, SLICE("reasoning")))
 		return FIT_SAME;
-	if (!passthrough->fit->without_signatures && !is_bridged_reasoning(passthrough->p, item))
+	if (!passthrough->fit->without_signatures &&
+		(!is_bridged_reasoning(passthrough->p, item) || is_open_reasoning(passthrough, item)))
 		return FIT_SAME;
 	fit_note(passthrough->fit, SLICE("reasoning_items"));
 	return FIT_REMOVED;
@@ -339,10 +370,12 @@ static struct slice map_search(struct passthrough *passthrough, json_ref block, 
 static struct slice map_block(struct passthrough *passthrough, json_ref block)
 {
 	static const char *const fitted[] = {"tool_use", "tool_result", "image", "document", NULL};
-	struct slice type = chat_member_text(passthrough->p, block, SLICE("type"));
+	struct slice type = chat_member_text(passthrough->p, block, SLICE("type")), unseen;
 
 	if (slice_equal(type, SLICE("text")))
 		return map_text_block(passthrough, block);
+	if (passthrough->fit->lacks_media && (unseen = map_unseen(passthrough, block)).data)
+		return unseen;
 	if (slice_equal(type, SLICE("thinking")))
 		return map_thought(passthrough, block, SLICE("signature"));
 	if (slice_equal(type, SLICE("redacted_thinking")))
@@ -424,7 +457,8 @@ struct slice fit_map_messages(struct passthrough *passthrough, json_ref messages
 		return fit_map(passthrough, messages, map_turn);
 	if (passthrough->api == API_RESPONSES)
 		return fit_map(passthrough, messages, map_item);
-	if (!passthrough->fit->rules->message_fields && has_only_role_and_content(passthrough->p, messages))
+	if (!passthrough->fit->rules->message_fields && !passthrough->fit->lacks_media &&
+		has_only_role_and_content(passthrough->p, messages))
 		return FIT_SAME;
 	return fit_map(passthrough, messages, map_chat_message);
 }

@@ -1,4 +1,10 @@
-/* Each API's rules. Sources: the providers' references, the types of their SDKs, and the errors that users report. */
+/*
+ * What each kind of provider takes in a request. Sources: the providers' references, the types of their SDKs, and the
+ * errors that users report.
+ *
+ * What a provider says is read alike at all kinds, since proxies pass it on: finish reasons in
+ * proto/llm/chat/chat.c, usage in proto/llm/openai/usage.c, and errors in route/providers/dialects/errors.c.
+ */
 #include "proto/llm/fit/rules.h"
 
 #include <stddef.h>
@@ -15,7 +21,7 @@ const struct fit_rules fit_openai = {
 	OF_OPENAI,
 	.id = {.bytes_max = 40},
 	.needs_store_for_metadata = true,
-	.takes_reasoning_content = true,
+	.reasoning_member = "reasoning_content",
 };
 
 const struct fit_rules fit_responses = {
@@ -31,17 +37,44 @@ const struct fit_rules fit_responses = {
  */
 #define OF_OPEN_MODELS                                                                                                 \
 	.later_system = FIT_SYSTEM_AS_USER, .needs_one_system = true, .name = {64, "_-", false},                       \
-	.needs_properties = true, .ignores_max_completion_tokens = true, .takes_reasoning_content = true
+	.needs_properties = true, .ignores_max_completion_tokens = true
 
 #define OF_COMPATIBLE                                                                                                  \
 	OF_OPEN_MODELS, .id = {.bytes_max = 64}, .user_bytes_max = 64, .signatures = FIT_SIGNATURES_GEMINI,            \
 		.is_proxy = true
 
-const struct fit_rules fit_compatible = {OF_COMPATIBLE};
+#define RETURNS(member) .returns_reasoning = true, .reasoning_member = member
+#define SWITCH(member, off) .thinking_switch = member, .thinking_off = off
+#define BY_THINKING SWITCH("thinking", "{\"type\":\"disabled\"}")
+#define BY_EFFORT .takes_effort_none = true
+/* Older engines refuse or ignore the effort "none". The templates of DeepSeek and Kimi read the second name. */
+#define BY_TEMPLATE BY_EFFORT, SWITCH("chat_template_kwargs", "{\"enable_thinking\":false,\"thinking\":false}")
 
-const struct fit_rules fit_ollama = {OF_COMPATIBLE, .takes_effort_none = true};
+static const char *const cerebras_message_fields[] = {
+	"role", "content", "name", "tool_calls", "tool_call_id", "reasoning", NULL};
 
-const struct fit_rules fit_together = {OF_OPEN_MODELS};
+/* Any server, SGLang among them. */
+const struct fit_rules fit_compatible = {
+	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT, .cache_marks = FIT_MARKS_FOR_CLAUDE};
+const struct fit_rules fit_openrouter = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT,
+	.cache_marks = FIT_MARKS_FOR_CLAUDE, .marks_contents = true};
+const struct fit_rules fit_deepseek = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING,
+	.forces_without_thinking = true, .lacks_schemas = true};
+const struct fit_rules fit_zai = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING, .lacks_schemas = true};
+const struct fit_rules fit_moonshot = {
+	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING, .forces_without_thinking = true};
+const struct fit_rules fit_dashscope = {OF_COMPATIBLE, RETURNS("reasoning_content"), SWITCH("enable_thinking", "false"),
+	.forces_without_thinking = true};
+const struct fit_rules fit_xai = {OF_COMPATIBLE, RETURNS("reasoning_content")};
+const struct fit_rules fit_perplexity = {OF_COMPATIBLE};
+const struct fit_rules fit_fireworks = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT};
+const struct fit_rules fit_cerebras = {
+	OF_COMPATIBLE, RETURNS("reasoning"), BY_EFFORT, .message_fields = cerebras_message_fields};
+const struct fit_rules fit_together = {
+	OF_OPEN_MODELS, RETURNS("reasoning_content"), SWITCH("reasoning", "{\"enabled\":false}")};
+const struct fit_rules fit_ollama = {OF_COMPATIBLE, RETURNS("reasoning"), BY_EFFORT};
+const struct fit_rules fit_vllm = {OF_COMPATIBLE, RETURNS("reasoning"), BY_TEMPLATE};
+const struct fit_rules fit_llamacpp = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_TEMPLATE};
 
 /* Groq's SDK also lists logit_bias, logprobs, top_logprobs and a message's name, but the service refuses them. */
 static const char *const groq_fields[] = {"model", "messages", "stream", "stream_options", "max_tokens",
@@ -57,6 +90,7 @@ const struct fit_rules fit_groq = {
 	.name = {64, "_-", false},
 	.needs_properties = true,
 	.strict_needs_all = true,
+	BY_EFFORT,
 	.fields = groq_fields,
 	.message_fields = groq_message_fields,
 };

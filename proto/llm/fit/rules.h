@@ -18,7 +18,13 @@ enum fit_later_system { FIT_SYSTEM_STAYS, FIT_SYSTEM_BY_MODEL, FIT_SYSTEM_AS_USE
 /* Whose signatures and encrypted reasoning the provider can read. */
 enum fit_signatures { FIT_SIGNATURES_NONE, FIT_SIGNATURES_CLAUDE, FIT_SIGNATURES_GEMINI, FIT_SIGNATURES_OPENAI };
 
-enum fit_cache_marks { FIT_MARKS_NONE, FIT_MARKS_BLOCKS, FIT_MARKS_BY_VENDOR, FIT_MARKS_BREAKPOINTS };
+enum fit_cache_marks {
+	FIT_MARKS_NONE,
+	FIT_MARKS_BLOCKS,
+	FIT_MARKS_BY_VENDOR,
+	FIT_MARKS_BREAKPOINTS,
+	FIT_MARKS_FOR_CLAUDE, /* cache_control in a chat completion, which a proxy passes on */
+};
 
 struct fit_rules {
 	struct fit_word_rule name, id, parameter;
@@ -45,19 +51,25 @@ struct fit_rules {
 	bool needs_store_for_metadata; /* in a chat */
 	bool ignores_max_completion_tokens;
 	bool takes_unsigned_thoughts; /* in the history, for a model that may think */
-	bool takes_reasoning_content; /* in the history, for a model that wants it back */
-	bool takes_effort_none;       /* for every model */
+	bool returns_reasoning;       /* every open model gets it back, and not only one that insists */
+	bool takes_effort_none;       /* for every model that can do without thinking */
+	bool forces_without_thinking; /* it refuses a forced tool while the model thinks */
+	bool lacks_schemas;           /* it has JSON mode only */
+	bool marks_contents;          /* a tool message is marked inside its content, and the request at its top */
 	bool is_proxy;        /* for any maker's models: takes Gemini's signatures, and its own reasoning_details */
 	bool takes_citations; /* of Claude's documents */
 	bool serves_claude;   /* takes `thinking` in Anthropic's words for Anthropic's models */
 	bool only_claude;     /* takes it so for every other model too */
+	const char *reasoning_member;               /* of an earlier message; NULL: it takes no reasoning back */
+	const char *thinking_switch, *thinking_off; /* a member of the request and its JSON; NULL: there is none */
 	/* Lists that end with NULL. */
 	const char *const *own_fields;     /* go along with a translated request as the client wrote them */
 	const char *const *fields;         /* all that a request may have; NULL: any */
 	const char *const *message_fields; /* all that a message may have; NULL: any */
 };
 
-extern const struct fit_rules fit_anthropic, fit_bedrock, fit_cohere, fit_compatible, fit_gemini, fit_groq, fit_mistral,
-	fit_ollama, fit_openai, fit_responses, fit_together;
+extern const struct fit_rules fit_anthropic, fit_bedrock, fit_cerebras, fit_cohere, fit_compatible, fit_dashscope,
+	fit_deepseek, fit_fireworks, fit_gemini, fit_groq, fit_llamacpp, fit_mistral, fit_moonshot, fit_ollama,
+	fit_openai, fit_openrouter, fit_perplexity, fit_responses, fit_together, fit_vllm, fit_xai, fit_zai;
 
 #endif

@@ -178,12 +178,53 @@ static void forget_thinking(struct fit *fit)
 	thinking->mode = CHAT_THINKS_UNSAID;
 }
 
+/* Whether the kind's way to stop thinking is worth trying with this model. */
+static bool may_switch(const struct fit *fit)
+{
+	const struct model_traits *traits = &fit->target->traits;
+
+	return !(fit->refused_extras & FIT_EXTRA_SWITCH) && fit->target->reasoning && !traits->always_thinks &&
+	       traits->thinking != THINKING_NEVER && fit_is_open_model(fit);
+}
+
+static void write_switch(struct fit *fit)
+{
+	struct slice name = fit_join(fit, SLICE(",\""), slice_of_string(fit->rules->thinking_switch), SLICE("\":"));
+
+	fit->chat->own_members = fit_join(fit, fit->chat->own_members, name, slice_of_string(fit->rules->thinking_off));
+}
+
+/* Stops thinking in the kind's own words, if the client has declined it or a forced tool rules it out. */
+static bool switch_off(struct fit *fit)
+{
+	const struct fit_rules *rules = fit->rules;
+	struct chat *chat = fit->chat;
+	uint32_t efforts = fit->target->traits.efforts;
+	bool by_effort = level_of(chat->effort) == NONE;
+	bool declined =
+		by_effort || chat->thinking.mode == CHAT_THINKS_NOT || chat->thinking.mode == CHAT_THINKS_BETWEEN_TOOLS;
+	bool forced = rules->forces_without_thinking && chat_forces_tool(chat) && !fit->has_own_switch;
+
+	if ((!declined && !forced) || !may_switch(fit))
+		return false;
+	if (by_effort && !forced && (efforts ? efforts & EFFORT_NONE : rules->takes_effort_none))
+		return false;
+	if (!declined)
+		fit_note(fit, SLICE("thinking"));
+	chat->effort = rules->thinking_switch ? SLICE_NONE : words[NONE];
+	chat->thinking = (struct chat_thinking){0};
+	if (rules->thinking_switch && !fit->has_own_switch)
+		write_switch(fit);
+	fit->sent_extras |= FIT_EXTRA_SWITCH;
+	return true;
+}
+
 /* Claude's "disabled" is the effort "none", for a model that is known to take that. */
 static void turn_off(struct fit *fit)
 {
 	const struct model_traits *traits = &fit->target->traits;
-	bool can = fit->rules->takes_effort_none || (traits->efforts & EFFORT_NONE) ||
-		   (traits->thinking == THINKING_BY_BUDGET && !traits->always_thinks);
+	bool can =
+		(traits->efforts & EFFORT_NONE) || (traits->thinking == THINKING_BY_BUDGET && !traits->always_thinks);
 
 	if (can && !fit->chat->effort.data)
 		fit->chat->effort = words[NONE];
@@ -202,6 +243,9 @@ void fit_short_answer(struct fit *fit)
 				? traits->efforts & EFFORT_NONE
 				: traits->thinking == THINKING_BY_BUDGET && traits->vendor == VENDOR_GOOGLE;
 
+	if (fit->rules->thinking_switch &&
+		!fit->rules->takes_effort_none) /* the operator has set up an engine's default */
+		has_none |= traits->reasons_for_minutes && may_switch(fit);
 	if (is_short && !is_said && has_none && !traits->always_thinks && target->reasoning && !target->old_version &&
 		!fit->rules->only_claude)
 		chat->effort = words[NONE];
@@ -211,6 +255,8 @@ void fit_thinking(struct fit *fit, enum fit_ending ending, bool limit_lowered)
 {
 	const struct model_traits *traits = &fit->target->traits;
 
+	if ((fit->rules->thinking_switch || fit->rules->takes_effort_none) && switch_off(fit))
+		return;
 	if (!fit->chat->effort.data && !fit->chat->thinking.json.data)
 		return;
 	if (!fit->target->reasoning || traits->thinking == THINKING_NEVER ||

@@ -16,6 +16,8 @@ bool chat_openai_is_mixed(const struct json_parser *p, json_ref tools);
 /* For both of OpenAI's APIs. An image's URL or a file's base64, `param`: the field that it came in. */
 int chat_openai_set_image(struct chat_reading *r, struct chat_part *part, struct slice url, struct slice param);
 int chat_openai_set_file(struct chat_reading *r, struct chat_part *part, struct slice data, struct slice param);
+/* A call of the history gets {} if it has no arguments, or a limit has cut them. False: they never were an object. */
+bool chat_openai_settle_arguments(struct chat_reading *r, struct chat_part *call);
 void chat_openai_drop_detail(struct chat_reading *r, json_ref image);
 int chat_openai_read_choice(struct chat_reading *r, json_ref value);
 /* `schema`: the object that holds it and its name, if the type is that. */
@@ -34,6 +36,7 @@ struct chat_openai_flavour {
 	bool omits_content;                        /* of a message of calls alone */
 	bool parallel_tools, user, verbosity, asks_usage;
 	bool thinks_in_content, indexes_calls;
+	bool for_claude; /* cache marks are spelled as Anthropic has them */
 	bool (*write_part)(struct text *t, const struct chat_part *part); /* NULL or false: as OpenAI's */
 	void (*write_format)(const struct chat *chat, struct text *t);
 	void (*write_effort)(struct chat *chat, struct text *t);
@@ -49,6 +52,9 @@ bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struc
 /* Text of a message or a delta: a string, or parts of text and thinking. Stops at the first that is not 0. */
 typedef int chat_openai_tell(void *context, enum chat_part_kind kind, struct slice text);
 int chat_openai_each_text(const struct json_parser *p, json_ref content, chat_openai_tell *tell, void *context);
+
+/* Why a choice has ended. NULL data: it has not. */
+struct slice chat_openai_finish_reason(const struct json_parser *p, json_ref choice);
 
 /* A tool call's arguments: a string, or the JSON of an object as some servers send it. */
 struct slice chat_openai_arguments(const struct json_parser *p, json_ref function);

@@ -127,15 +127,31 @@ static int read_message(const struct json_parser *p, struct chat *chat, struct c
 	return err;
 }
 
+/* OpenRouter says "tool_calls" also where the limit has cut a call, and has the model's own word beside that. */
+struct slice chat_openai_finish_reason(const struct json_parser *p, json_ref choice)
+{
+	static const char *const limits[] = {
+		"length", "max_tokens", "MAX_TOKENS", "max_output_tokens", "model_context_window_exceeded", NULL};
+	struct slice reason = chat_member_text(p, choice, SLICE("finish_reason"));
+
+	if (slice_equal(reason, SLICE("tool_calls")) &&
+		slice_is_among(chat_member_text(p, choice, SLICE("native_finish_reason")), limits))
+		return SLICE("length");
+	return reason;
+}
+
 static int read_choice(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref choice)
 {
 	json_ref message = json_member(p, choice, SLICE("message"));
-	struct slice reason = chat_member_text(p, choice, SLICE("finish_reason"));
+	struct slice reason = chat_openai_finish_reason(p, choice);
 
 	if (message == JSON_NONE || json_type(p, message) != JSON_OBJECT)
 		return -EPROTO;
 	answer->finish = chat_finish_of(reason);
 	answer->interrupted = chat_finish_interrupts(reason);
+	answer->finish_word = reason;
+	if (answer->interrupted && chat_finish_fails(reason))
+		return -EPROTO;
 	return read_message(p, chat, answer, message);
 }
 

@@ -241,6 +241,18 @@ static int read_tool_result(struct chat_reading *r, json_ref value)
 	return read_content(r, &part->content, value);
 }
 
+bool chat_openai_settle_arguments(struct chat_reading *r, struct chat_part *call)
+{
+	if (call->arguments.size && chat_is_object(call->arguments))
+		return true;
+	if (call->arguments.size && call->arguments.data[0] != '{')
+		return false;
+	if (call->arguments.size)
+		chat_drop(r->chat, SLICE("arguments"));
+	call->arguments = SLICE("{}");
+	return true;
+}
+
 static int read_tool_call(struct chat_reading *r, struct chat_message *message, json_ref value)
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
@@ -264,11 +276,9 @@ static int read_tool_call(struct chat_reading *r, struct chat_message *message, 
 		return refuse_message(r, SLICE("Each of 'tool_calls' needs an id and a function with a name."));
 	if (custom) /* it gets no origin, since a provider of this dialect is to see a function too */
 		return chat_read_custom_input(r, function, part);
-	if (!part->arguments.size)
-		part->arguments = SLICE("{}");
-	if (!chat_is_object(part->arguments))
-		return refuse_message(r, SLICE("The arguments of a tool call have to be the JSON of an object."));
-	return 0;
+	return chat_openai_settle_arguments(r, part)
+		       ? 0
+		       : refuse_message(r, SLICE("The arguments of a tool call have to be the JSON of an object."));
 }
 
 /*

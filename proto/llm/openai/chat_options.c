@@ -14,7 +14,10 @@ static void write_tool(const struct chat_openai_flavour *flavour, const struct c
 	chat_write_json(t, SLICE("parameters"), tool->parameters);
 	if (!flavour->strict_tools)
 		chat_write_json(t, SLICE("strict"), tool->strict);
-	text_literal(t, "}}");
+	text_char(t, '}');
+	if (tool->cache_control.data)
+		chat_write_json(t, SLICE("cache_control"), tool->cache_control);
+	text_char(t, '}');
 }
 
 static void write_choice(const struct chat_openai_flavour *flavour, const struct chat *chat, struct text *t)
@@ -166,6 +169,8 @@ int chat_openai_write_request(
 		.write_format = chat_openai_write_format,
 		.write_effort = chat_openai_write_effort,
 	};
+	struct chat_openai_flavour flavour = plain;
 
-	return chat_openai_write_as(&plain, chat, target, body, problem);
+	flavour.for_claude = target->traits.vendor == VENDOR_ANTHROPIC;
+	return chat_openai_write_as(&flavour, chat, target, body, problem);
 }

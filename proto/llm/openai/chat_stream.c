@@ -144,7 +144,7 @@ static int read_finish(struct chat_telling *t, enum chat_finish finish)
 
 static int read_choice(struct chat_telling *t, json_ref choice)
 {
-	struct slice reason = chat_member_text(t->p, choice, SLICE("finish_reason"));
+	struct slice reason = chat_openai_finish_reason(t->p, choice);
 	enum chat_finish finish = chat_finish_of(reason);
 	int err;
 
@@ -152,7 +152,16 @@ static int read_choice(struct chat_telling *t, json_ref choice)
 		t->reader->interrupted |= chat_finish_interrupts(reason);
 	chat_tell_start(t, SLICE("id"));
 	err = read_delta(t, json_member(t->p, choice, SLICE("delta")));
-	return err || finish == CHAT_FINISH_NONE ? err : read_finish(t, finish);
+	if (err || finish == CHAT_FINISH_NONE)
+		return err;
+	if (t->reader->interrupted && chat_finish_fails(reason)) {
+		chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_ERROR, .error = choice});
+		return 0;
+	}
+	t->reader->finish_word = reason;
+	err = read_finish(t, finish);
+	t->reader->finish_word = SLICE_NONE;
+	return err;
 }
 
 /* In reader->raw, for counts of single choices. */

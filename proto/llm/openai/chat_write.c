@@ -28,7 +28,17 @@ void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
 	text_char(t, '"');
 }
 
-static void write_part(struct text *t, const struct chat_part *part)
+/* Closes the object of a part or a tool message. */
+static void close_marked(const struct chat_openai_flavour *flavour, struct text *t, struct slice mark)
+{
+	if (mark.data && flavour->for_claude)
+		chat_write_json(t, SLICE("cache_control"), mark);
+	else if (mark.data)
+		text_literal(t, ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}");
+	text_char(t, '}');
+}
+
+static void write_part(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_part *part)
 {
 	switch (part->kind) {
 	case CHAT_IMAGE:
@@ -50,7 +60,7 @@ static void write_part(struct text *t, const struct chat_part *part)
 		chat_write_string(t, part->text, part->escaped);
 		break;
 	}
-	text_string(t, part->cache_control.data ? ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}}" : "}");
+	close_marked(flavour, t, part->cache_control);
 }
 
 /* An empty text says nothing: other dialects refuse it, so that it would not come back from them. */
@@ -98,7 +108,7 @@ static unsigned write_content(const struct chat_openai_flavour *flavour, struct 
 			continue;
 		separate(t, &first);
 		if (!flavour->write_part || !flavour->write_part(t, part))
-			write_part(t, part);
+			write_part(flavour, t, part);
 	}
 	text_char(t, ']');
 	return count;
@@ -174,13 +184,13 @@ void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bo
 	text_string(t, first ? "" : "]");
 }
 
-/* Fitting leaves a message at most one thought, and only for a model that wants it back. */
+/* Fitting leaves a message at most one thought, under the name that its provider reads. */
 static void write_reasoning(struct text *t, const struct chat_parts *parts)
 {
 	const struct chat_part *part = chat_find_part(parts, CHAT_THINKING);
 
 	if (part)
-		chat_write_text(t, SLICE("reasoning_content"), part->text);
+		chat_write_text(t, part->name, part->text);
 }
 
 static void write_assistant(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t,
@@ -220,7 +230,7 @@ static void write_results(const struct chat_openai_flavour *flavour, struct chat
 		separate(t, first);
 		text_append(t, "{\"role\":\"tool\",\"tool_call_id\":", QUOTED(part->id), ",\"content\":");
 		write_content(flavour, t, &part->content, true);
-		text_char(t, '}');
+		close_marked(flavour, t, part->cache_control);
 	}
 }
 

@@ -67,7 +67,8 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 
 		if (slice_equal(key, SLICE("cached_tokens")))
 			credible = openai_read_count(p, m, &details->cached);
-		else if (slice_equal(key, SLICE("cache_write_tokens")))
+		else if (slice_equal(key, SLICE("cache_write_tokens")) ||
+			 slice_equal(key, SLICE("cache_creation_input_tokens"))) /* Alibaba's */
 			credible = openai_read_count(p, m, &details->cache_write);
 		else if (slice_equal(key, SLICE("reasoning_tokens")))
 			credible = openai_read_count(p, m, &details->reasoning);
@@ -87,6 +88,7 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 struct report {
 	uint64_t input, output, total;
 	struct details of_input, of_output;
+	uint64_t cached;  /* as Kimi and DeepSeek state it, beside the details or without them */
 	uint64_t sources; /* of xAI's searches, which have a price each */
 	bool has_cost;
 };
@@ -121,7 +123,11 @@ static bool read_report(const struct json_parser *p, json_ref object, bool respo
 			credible = openai_read_count(p, m, &report->sources);
 		else if (slice_starts_with(key, SLICE("cost")))
 			report->has_cost = true;
+		else if (slice_equal(key, SLICE("cached_tokens")) || slice_equal(key, SLICE("prompt_cache_hit_tokens")))
+			credible = openai_read_count(p, m, &report->cached);
 	}
+	if (!report->of_input.cached)
+		report->of_input.cached = report->cached;
 	return credible;
 }
 

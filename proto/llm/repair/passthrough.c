@@ -75,7 +75,8 @@ static void repair_choice(struct repair *repair, json_ref choice)
 {
 	const struct json_parser *json = repair->json;
 	json_ref calls = json_member(json, json_member(json, choice, SLICE("message")), SLICE("tool_calls"));
-	enum chat_finish said = chat_finish_of(chat_member_text(json, choice, SLICE("finish_reason")));
+	struct slice reason = chat_member_text(json, choice, SLICE("finish_reason"));
+	enum chat_finish said = chat_finish_of(reason);
 
 	for (json_ref call = chat_first(json, calls); call != JSON_NONE; call = json_next(json, call)) {
 		json_ref function = json_member(json, call, SLICE("function"));
@@ -87,7 +88,7 @@ static void repair_choice(struct repair *repair, json_ref choice)
 			set_member(repair, call, SLICE("type"), SLICE("\"function\""));
 		repair_arguments(repair, function);
 	}
-	if (chat_first(json, calls) != JSON_NONE && judge_finish(said, true) != said)
+	if (chat_first(json, calls) != JSON_NONE && judge_finish(said, true) != said && !chat_finish_fails(reason))
 		set_member(repair, choice, SLICE("finish_reason"), SLICE("\"tool_calls\""));
 }
 

@@ -207,9 +207,7 @@ static int read_call(struct chat_reading *r, json_ref item)
 		return -ENOMEM;
 	if (custom)
 		return chat_read_custom_input(r, item, part);
-	if (!part->arguments.size)
-		part->arguments = SLICE("{}");
-	if (!chat_is_object(part->arguments))
+	if (!chat_openai_settle_arguments(r, part))
 		return refuse(r, SLICE("The arguments of a function_call have to be the JSON of an object."));
 	return 0;
 }

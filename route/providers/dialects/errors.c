@@ -11,6 +11,7 @@ enum { LOADING_S = 2 };
 
 /* OpenAI, Azure, Together, and the servers that speak as they do (llama.cpp loads models while it listens). */
 const struct dialect_error dialect_errors_openai[] = {
+	{429, "insufficient_quota", "#token-limit", 429, 0}, /* Alibaba's link to its limit on tokens a minute */
 	{429, "insufficient_quota", NULL, 402, 0},
 	{429, "billing_hard_limit_reached", NULL, 402, 0},
 	{400, "invalid_api_key", NULL, 401, 0},
@@ -69,7 +70,19 @@ static const struct wording {
 	{CAUSE_ACCOUNT_SPENT, 400, .start = "Your credit balance is too low"},  /* Anthropic */
 	{CAUSE_ACCOUNT_SPENT, 400, .word = "billing_hard_limit_reached"},       /* OpenAI's images */
 	{CAUSE_ACCOUNT_SPENT, 412, .start = "Account ", .part = " is suspended"}, /* Fireworks */
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "exceeded_current_quota_error"}, /* Kimi */
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "1113"}, /* Z.ai: no balance, */
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "1309"}, /* an expired plan, */
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "1314"}, /* and a company's */
+	{CAUSE_ACCOUNT_SPENT, 400, .word = "Arrearage"}, /* Alibaba, as are the next three */
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "PrepaidBillOverdue"},
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "PostpaidBillOverdue"},
+	{CAUSE_ACCOUNT_SPENT, 429, .word = "BudgetLimitExceeded"},
+	{CAUSE_ACCOUNT_SPENT, 403, .start = "Your team ", .part = " used all available credits "}, /* xAI */
+	{CAUSE_ACCOUNT_SPENT, 429, .start = "Your team ", .part = " used all available credits "},
 
+	{CAUSE_CREDENTIAL_LIMITED, 429, .word = "1308"}, /* Z.ai's plans: for hours, */
+	{CAUSE_CREDENTIAL_LIMITED, 429, .word = "1310"}, /* and for a week or a month */
 	{CAUSE_CREDENTIAL_LIMITED, 429, .start = "You are using a Trial key"},       /* Cohere */
 	{CAUSE_CREDENTIAL_LIMITED, 429, .start = "Rate limit exceeded for api_key"}, /* LiteLLM */
 
@@ -94,6 +107,9 @@ static const struct wording {
 	{CAUSE_TOO_LONG, .word = "context_length_exceeded"},
 	{CAUSE_TOO_LONG, .word = "too_many_prompt_tokens"}, /* Perplexity */
 	{CAUSE_TOO_LONG, .word = "1261"}, /* Z.ai */
+	{CAUSE_TOO_LONG, .part = "exceeded model token limit"}, /* Kimi */
+	{CAUSE_TOO_LONG, .part = "Input token length too long"}, /* Kimi */
+	{CAUSE_TOO_LONG, .part = "Range of input length should be"}, /* Alibaba */
 	{CAUSE_TOO_LONG, .part = "is too large to process"}, /* llama.cpp's embeddings */
 	{CAUSE_TOO_LONG, .part = "context length"},                       /* OpenAI, Mistral, Together, vLLM */
 	{CAUSE_TOO_LONG, .part = "exceeds the context window"},           /* OpenAI's Responses */
@@ -118,6 +134,8 @@ static const struct wording {
 	{CAUSE_OBJECT_GONE, 403, .start = "You do not have permission to access the File "}, /* Gemini, after two days */
 	{CAUSE_OBJECT_GONE, 403, .start = "CachedContent not found"}, /* Gemini */
 
+	{CAUSE_UNSUPPORTED, 404, .start = "This is a chat model"}, /* OpenAI's Completions */
+
 	{CAUSE_MODEL_GONE, 404, .word = "model_not_found"},
 	{CAUSE_MODEL_GONE, 404, .word = "DeploymentNotFound"},      /* Azure */
 	{CAUSE_MODEL_GONE, 404, .start = "model"},                  /* Anthropic, Gemini, Cohere, Ollama */
@@ -127,6 +145,7 @@ static const struct wording {
 	{CAUSE_MODEL_GONE, 400, .start = "Invocation of model ID ", .part = " with on-demand throughput "}, /* Bedrock */
 	{CAUSE_MODEL_GONE, 400, .word = "model_not_found"},         /* OpenAI's Responses */
 	{CAUSE_MODEL_GONE, 400, .word = "model_decommissioned"},    /* Groq */
+	{CAUSE_MODEL_GONE, 400, .word = "1211"},                    /* Z.ai */
 	{CAUSE_MODEL_GONE, 400, .word = "invalid_model"},           /* Mistral */
 	{CAUSE_MODEL_GONE, 400, .start = "The provided model identifier is invalid"}, /* Bedrock */
 

@@ -79,9 +79,19 @@ static const struct dialect perplexity = {
 	.errors = dialect_errors_openai,
 };
 
+/* Alibaba has OpenAI's code of an empty account for its limit on tokens a minute, so it has none of those rows. */
+static const struct dialect dashscope = {
+	.name = "dashscope",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations", [API_IMAGE_EDITS] = "/images/edits",
+		[API_REALTIME] = "/realtime"},
+	.authorize = dialect_authorize_bearer,
+};
+
 /* Z.ai's finish reason `sensitive` means a content filter. */
 static const struct dialect_finish zai_finishes[] = {
 	{SLICE_INIT("sensitive"), SLICE_INIT("content_filter")},
+	{SLICE_INIT("model_context_window_exceeded"), SLICE_INIT("length")},
 	{{0}, {0}},
 };
 
@@ -156,10 +166,9 @@ static const struct provider_kind mantle_chats = {
 
 /* It counts images as OpenAI does at most, and lists its models. */
 #define USUAL .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
-/* The members of a kind that takes the same requests as any other server with OpenAI's API. */
-#define COMPATIBLE .rules = &fit_compatible, USUAL
-#define OWN_SERVER USUAL, .dialect = &dialect_openai, .credentials_optional = true
-#define ENGINE .rules = &fit_compatible, OWN_SERVER
+/* The members of a kind with OpenAI's API, which has a row of this name in proto/llm/fit/rules.c. */
+#define RULES(name) .rules = &fit_##name, USUAL
+#define OWN_SERVER(name) RULES(name), .dialect = &dialect_openai, .credentials_optional = true
 
 /*
  * The gateway forwards more routes to some kinds than their providers have. These name the routes besides chats that a
@@ -335,41 +344,41 @@ const struct provider_kind provider_kinds[] = {
 			     "\"generationConfig\":{\"maxOutputTokens\":1}}",
 		.genai_prices = {19, "google", .models = "claude* gemini*"},
 	},
-	{"openrouter", "https://openrouter.ai/api/v1", COMPATIBLE, .key_prefixes = "sk-or-", .dialect = &dialect_openai,
-		.rerank_dialect = &dialect_rerank, .catalog_hosts = "openrouter.ai *.openrouter.ai",
-		.genai_prices = {15, .id = "openrouter"}, .output_tokens_per_s = 5000 /* Cerebras may serve */,
-		.streams.ignore_hang_up = true,
+	{"openrouter", "https://openrouter.ai/api/v1", RULES(openrouter), .key_prefixes = "sk-or-",
+		.dialect = &dialect_openai, .rerank_dialect = &dialect_rerank,
+		.catalog_hosts = "openrouter.ai *.openrouter.ai", .genai_prices = {15, .id = "openrouter"},
+		.output_tokens_per_s = 5000 /* Cerebras may serve */, .streams.ignore_hang_up = true,
 		OFFERS(HAS(EMBEDDINGS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS) | HAS(RERANK))},
-	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .streams.show_reasoning = true,
+	{"deepseek", "https://api.deepseek.com/v1", RULES(deepseek), .streams.show_reasoning = true,
 		.dialect = &dialect_openai, .catalog_hosts = "api.deepseek.com", .genai_prices = {12, .id = "deepseek"},
 		OFFERS(0)},
-	{"xai", "https://api.x.ai/v1", COMPATIBLE, .key_prefixes = "xai-", .dialect = &dialect_openai,
+	{"xai", "https://api.x.ai/v1", RULES(xai), .key_prefixes = "xai-", .dialect = &dialect_openai,
 		.catalog_hosts = "api.x.ai", .genai_prices = {17, .id = "x-ai"}, .telemetry_name = "x_ai",
 		.streams.hold_tool_calls = true, OFFERS(HAS(IMAGES) | HAS(IMAGE_EDITS))},
-	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .key_prefixes = "pplx-", .dialect = &perplexity,
+	{"perplexity", "https://api.perplexity.ai", RULES(perplexity), .key_prefixes = "pplx-", .dialect = &perplexity,
 		.catalog_hosts = "api.perplexity.ai", .genai_prices = {16, .id = "perplexity"},
 		.streams.ignore_hang_up = true, OFFERS(HAS(EMBEDDINGS))},
-	{"fireworks", "https://api.fireworks.ai/inference/v1", COMPATIBLE, .dialect = &dialect_openai,
+	{"fireworks", "https://api.fireworks.ai/inference/v1", RULES(fireworks), .dialect = &dialect_openai,
 		.catalog_hosts = "api.fireworks.ai", .genai_prices = {13, .id = "fireworks"},
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS))},
-	{"cerebras", "https://api.cerebras.ai/v1", COMPATIBLE, .key_prefixes = "csk-", .dialect = &dialect_openai,
+	{"cerebras", "https://api.cerebras.ai/v1", RULES(cerebras), .key_prefixes = "csk-", .dialect = &dialect_openai,
 		.output_tokens_per_s = 5000, .catalog_hosts = "api.cerebras.ai", .genai_prices = {10, .id = "cerebras"},
 		OFFERS(HAS(COMPLETIONS))},
-	{"moonshot", "https://api.moonshot.ai/v1", COMPATIBLE, .streams.show_reasoning = true,
+	{"moonshot", "https://api.moonshot.ai/v1", RULES(moonshot), .streams.show_reasoning = true,
 		.dialect = &dialect_openai, .catalog_hosts = "api.moonshot.ai",
 		.genai_prices = {14, .id = "moonshotai"}, OFFERS(0)},
-	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .streams.show_reasoning = true, .dialect = &zai,
+	{"zai", "https://api.z.ai/api/paas/v4", RULES(zai), .streams.show_reasoning = true, .dialect = &zai,
 		.yields_names = true, .genai_prices = {18, .id = "zai"},
 		OFFERS(HAS(EMBEDDINGS) | HAS(IMAGES) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
-	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE,
-		.streams.show_reasoning = true, .dialect = &dialect_openai, .yields_names = true,
+	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", RULES(dashscope),
+		.streams.show_reasoning = true, .dialect = &dashscope, .yields_names = true,
 		.streams.ignore_hang_up = true, OFFERS(HAS(EMBEDDINGS))},
-	{"ollama", "http://127.0.0.1:11434/v1", OWN_SERVER, .rules = &fit_ollama, .streams.hold_tool_calls = true,
+	{"ollama", "http://127.0.0.1:11434/v1", OWN_SERVER(ollama), .streams.hold_tool_calls = true,
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(SPEECH) | HAS(TRANSCRIPTIONS))},
-	{"vllm", "http://127.0.0.1:8000/v1", ENGINE, .rerank_dialect = &dialect_rerank,
+	{"vllm", "http://127.0.0.1:8000/v1", OWN_SERVER(vllm), .rerank_dialect = &dialect_rerank,
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(TRANSLATIONS) | HAS(RERANK))},
-	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE, .rerank_dialect = &dialect_rerank,
+	{"llamacpp", "http://127.0.0.1:8080/v1", OWN_SERVER(llamacpp), .rerank_dialect = &dialect_rerank,
 		OFFERS(HAS(EMBEDDINGS) | HAS(COMPLETIONS) | HAS(TRANSCRIPTIONS) | HAS(RERANK))},
-	{"openai_compatible", ENGINE, .rerank_dialect = &dialect_rerank},
+	{"openai_compatible", OWN_SERVER(compatible), .rerank_dialect = &dialect_rerank},
 	{.name = NULL},
 };

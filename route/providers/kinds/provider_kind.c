@@ -195,6 +195,7 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 	else
 		target.one_limit_name =
 			kind->rules->ignores_max_completion_tokens && (!reasons || traits->sampling == SAMPLING_ALWAYS);
+	target.traits.lacks_native_schema |= kind->rules->lacks_schemas;
 	if (kind->body_version)
 		target.body_version = kind->body_version(slice_of_string(provider->api_version));
 	if (!traits->max_output_tokens)

@@ -89,7 +89,7 @@ struct deployment_state {
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns, forbidden_probe_ns; /* its credential may not use this model; see probe_ns */
 	uint32_t forbidden;
-	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
+	uint16_t refused_options; /* that the model there has refused: enum refusable_option */
 	uint32_t refused_cap_tokens; /* the last output cap of the gateway's that it has refused; 0: none */
 	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
 	struct recent_workspaces served, failed; /* where there are several workspaces: closure.c */

@@ -372,6 +372,8 @@ static bool judge_model(struct plan *plan, const struct plan_request *r, const s
 {
 	bool has_api = dialect_model_lists(model, api_traits[r->api].capability);
 
+	if (r->doubts_catalog && r->api == API_COMPLETIONS && model->has_catalog_capabilities)
+		has_api |= dialect_model_lists(model, "chat");
 	if (has_api && (!r->stream || dialect_model_lists(model, "streaming")))
 		return true;
 	plan->lacks_streaming |= has_api;

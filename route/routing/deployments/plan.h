@@ -52,6 +52,7 @@ struct plan_request {
 	struct replay_inputs *facts;
 	enum api api;
 	bool stream;
+	bool doubts_catalog; /* a model that it knows only for chats may complete a text too */
 	bool has_own_credential; /* otherwise credentials with `from_caller` are passed over */
 	uint64_t tokens;       /* about what it takes */
 	const char *residency; /* NULL: anywhere */

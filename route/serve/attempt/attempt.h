@@ -158,9 +158,10 @@ struct attempt {
 		uint64_t shortened;       /* 1 << enum failure_kind, of the timeouts that it has taken back */
 		struct answer_room *room; /* NULL: nothing large has arrived. room.c */
 	} connection;
-	bool translates;  /* the gateway writes the answer, and does not just edit it */
-	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
-	bool unwritten;   /* it failed because its request could not be written */
+	bool translates;   /* the gateway writes the answer, and does not just edit it */
+	uint16_t left_out; /* enum refusable_option: what its deployment is known to refuse */
+	uint8_t extras;    /* enum fit_extra: what its request has of those */
+	bool unwritten;    /* it failed because its request could not be written */
 	struct attempt_postponed postponed;
 	bool committed;
 	struct slice model_json;     /* the model's id, quoted */

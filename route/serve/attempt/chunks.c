@@ -135,6 +135,13 @@ static void forward_followed(struct attempt *attempt, const struct api_chunk *ch
 	}
 }
 
+/* The word of a failure passes as it is. But clients run the calls of a stream that ends, whatever its reason. */
+static bool breaks_off_call(const struct attempt *attempt, const struct api_chunk *chunk)
+{
+	return (chunk->calls || attempt->stream.called || attempt->stream.reader.choices[0].last_call) &&
+	       chat_finish_fails(chunk->finish_reason);
+}
+
 void chunks_forward(struct attempt *attempt, struct slice data)
 {
 	const struct payload *payload = attempt->payload;
@@ -149,6 +156,8 @@ void chunks_forward(struct attempt *attempt, struct slice data)
 		attempt_fail(attempt, err == -ENOMEM ? FAILURE_NO_MEMORY : FAILURE_BROKEN_STREAM, SLICE_NONE);
 		return;
 	}
+	if (chunk.finish_reason.size && chunk.error == JSON_NONE && breaks_off_call(attempt, &chunk))
+		chunk.error = json_first(payload->json, chunk.choices);
 	if (chunk.error != JSON_NONE) {
 		provider_error_in_stream(attempt, chunk.error);
 		return;

@@ -203,7 +203,7 @@ static int take_chat(struct attempt *attempt, struct reading *reading)
 	if (!reading->chat.id.size)
 		reading->chat.id = request_id(attempt->request);
 	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);
-	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
+	reading->figures.finish_reason = attempt_finish_word(attempt, reading->chat.finish, reading->chat.finish_word);
 	return 0;
 }
 

@@ -60,7 +60,7 @@ void deployment_read_head(struct attempt *attempt)
  * Caps follow what budgets have left. One a little below the refused one would likely be refused too. That guess may
  * lower a cap, but must not drop one.
  */
-uint8_t deployment_refused_options(const struct attempt *attempt)
+uint16_t deployment_refused_options(const struct attempt *attempt)
 {
 	const struct deployment_state *state = state_of(attempt);
 	const struct attempt *earlier = earlier_try(attempt);
@@ -74,7 +74,7 @@ bool deployment_leave_out(struct attempt *attempt, enum refusable_option option)
 {
 	bool was_sent = !(attempt->left_out & option);
 
-	attempt->left_out |= (uint8_t)option;
+	attempt->left_out |= (uint16_t)option;
 	return was_sent;
 }
 

@@ -63,6 +63,15 @@ static inline bool attempt_repeats_output(const struct attempt *attempt)
 	return attempt->translates && attempt->request->dialect->chat == &chat_responses;
 }
 
+/* What the receipt of a translated answer says. A client gets a stop for any word that is not known. */
+static inline struct slice attempt_finish_word(
+	const struct attempt *attempt, enum chat_finish finish, struct slice said)
+{
+	if (finish != CHAT_FINISH_STOP || chat_finish_of(said) != finish || said.size > sizeof(attempt->finish_reason))
+		return chat_finish_name(finish);
+	return dialect_finish(attempt->candidate->dialect, said);
+}
+
 /* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);
 enum refusable_option {
@@ -73,12 +82,14 @@ enum refusable_option {
 	OPTION_PROMPT_CACHE = 8,
 	OPTION_SEALED_REASONING = 16,
 	OPTION_STREAMED_ARGUMENTS = 64, /* the beta that tells Converse of a client's wish */
-	OPTIONS_ADDED =
-		OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING | OPTION_STREAMED_ARGUMENTS,
+	OPTION_EARLIER_REASONING = 256,
+	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING |
+			OPTION_STREAMED_ARGUMENTS | OPTION_EARLIER_REASONING,
+	OPTION_THINKING_SWITCH = 512, /* refusals of it have no sure wording, so they are not remembered */
 	OPTION_HIGH_CAP = 32,  /* an output cap above options.sure_cap_tokens. Its size is remembered likewise. */
 	OPTION_DOUBTFUL = 128, /* the caller may have provoked the refusal, so the deployment remembers nothing */
 };
-uint8_t deployment_refused_options(const struct attempt *attempt);
+uint16_t deployment_refused_options(const struct attempt *attempt);
 /* Omits the option from this call's next attempt. False: it was omitted already. */
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option);
 enum deployment_outcome deployment_outcome_of(const struct attempt *attempt);

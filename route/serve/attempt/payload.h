@@ -51,6 +51,8 @@ struct payload {
 	bool stream;
 	bool has_content;        /* an attempt has streamed some of the answer's text */
 	bool ends_in_history;    /* its last message is the assistant's, and the model is to answer anew behind it */
+	bool without_media;      /* no candidate takes the images or files in its tools' results, so they may go */
+	bool doubts_catalog;     /* no candidate takes its API or its own tools, so the provider decides on them */
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool fails_at_cap;       /* an answer that reaches the attempt's cap gets an error in place of its finish */
 	bool is_form;            /* the body is announced as one */

@@ -3,6 +3,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "core/clock.h"
+#include "proto/llm/fit/fit.h"
 #include "proto/llm/gemini/gemini.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/errors.h"
@@ -130,14 +131,25 @@ static const struct {
 	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("invalid beta flag")},
 	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("anthropic_beta")},
 	{OPTION_STREAMED_ARGUMENTS, SLICE_INIT("additionalModelRequestFields")},
+	{OPTION_EARLIER_REASONING, SLICE_INIT("reasoning_content")},
+	{OPTION_THINKING_SWITCH, SLICE_INIT("hinking")},
+	{OPTION_THINKING_SWITCH, SLICE_INIT("easoning")},
+	{OPTION_THINKING_SWITCH, SLICE_INIT("chat_template")},
+	{OPTION_EARLIER_REASONING, SLICE_INIT(".reasoning")},
 };
 
 /* A caller's own stream_options count as the gateway's if they ask for no more. */
 static unsigned added_options(const struct attempt *attempt)
 {
 	const struct dialect *dialect = attempt->candidate->dialect;
-	unsigned options = attempt->notes.uses_prompt_cache ? OPTION_PROMPT_CACHE : 0;
+	unsigned options = 0;
 
+	if (attempt->notes.uses_prompt_cache || attempt->extras & FIT_EXTRA_MARKS)
+		options |= OPTION_PROMPT_CACHE;
+	if (attempt->extras & FIT_EXTRA_REASONING)
+		options |= OPTION_EARLIER_REASONING;
+	if (attempt->extras & FIT_EXTRA_SWITCH)
+		options |= OPTION_THINKING_SWITCH;
 	if (attempt->payload->stream && dialect->chat == &chat_openai && !attempt->payload->asked.more_stream_options)
 		options |= OPTION_STREAM_OPTIONS;
 	if (dialect->chat == &chat_responses && dialect_translates(attempt->request->dialect, dialect))
@@ -575,19 +587,22 @@ static void read_error_in_stream(struct attempt *attempt, json_ref error)
 	}
 }
 
-/* ---- Gemini's answers that end in a failure ---- */
+/* ---- answers that end in a failure ---- */
 
-/* NULL data: the value is no candidate that has ended so. */
+/* NULL data: the value is no candidate or choice that has ended so. */
 static struct slice failed_finish(const struct attempt *attempt, json_ref candidate)
 {
 	const struct json_parser *json = attempt->payload->json;
+	struct slice reason = chat_member_text(json, candidate, SLICE("finish_reason"));
 
+	if (chat_finish_fails(reason) && !chat_member_json(json, candidate, SLICE("error")).data)
+		return reason;
 	if (attempt->candidate->dialect->chat != &chat_gemini || !gemini_has_failed(json, candidate))
 		return SLICE_NONE;
 	return chat_member_text(json, candidate, SLICE("finishReason"));
 }
 
-/* Only Gemini's own API can tell such a reason. A stream that has begun can go to no other candidate either. */
+/* Only the provider's own API can tell such a reason. A stream that has begun can go to no other candidate either. */
 static bool passes_failed_finish(const struct attempt *attempt)
 {
 	return !attempt->translates && (attempt->options.last || attempt->committed);
@@ -607,7 +622,8 @@ void provider_error_take_finish(struct attempt *attempt, enum failure_kind kind)
 int provider_error_in_answer(struct attempt *attempt, struct api_answer *figures)
 {
 	const struct json_parser *json = attempt->payload->json;
-	json_ref candidate = chat_first(json, json_member(json, 0, SLICE("candidates")));
+	struct slice list = attempt->candidate->dialect->chat == &chat_gemini ? SLICE("candidates") : SLICE("choices");
+	json_ref candidate = chat_first(json, json_member(json, 0, list));
 
 	while (candidate != JSON_NONE && !failed_finish(attempt, candidate).data)
 		candidate = json_next(json, candidate);

@@ -108,6 +108,21 @@ static bool translation_keeps_tier(const struct payload *payload, const struct c
 						way_tier_of(chat_member_text(payload->json, 0, SLICE("service_tier"))));
 }
 
+static uint8_t refused_extras(const struct attempt *attempt)
+{
+	return (attempt->left_out & OPTION_PROMPT_CACHE ? FIT_EXTRA_MARKS : 0) |
+	       (attempt->left_out & OPTION_EARLIER_REASONING ? FIT_EXTRA_REASONING : 0) |
+	       (attempt->left_out & OPTION_THINKING_SWITCH ? FIT_EXTRA_SWITCH : 0);
+}
+
+static uint32_t lacked_media(const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	bool translated = payload_must_translate(attempt->payload, candidate);
+
+	return (CHAT_VISION | CHAT_FILES) & ~dialect_has(candidate->dialect, candidate->model, translated);
+}
+
 /* Prepares the fitting. payload->chat is set whenever the model lists capabilities or the dialects differ. */
 static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
 {
@@ -131,6 +146,8 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.keeps_way = dialect_translates(attempt->request->dialect, candidate->dialect)
 				     ? translation_keeps_tier(payload, candidate)
 				     : !candidate->dialect->fields,
+		.refused_extras = attempt->left_out ? refused_extras(attempt) : 0,
+		.lacks_media = payload->without_media ? lacked_media(attempt) : 0,
 		.conversation = attempt->left_out & OPTION_PROMPT_CACHE ? 0 : attempt->options.conversation,
 	};
 }
@@ -271,6 +288,7 @@ static int translate_chat(struct attempt *attempt)
 		return err;
 	attempt->payload->used_call_ids = text_slice(&fit.call_ids);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
+	attempt->extras = fit.sent_extras;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	note_reasoning(attempt, chat);
 	if (attempt->candidate->dialect == &dialect_bedrock && bedrock_streams_arguments(attempt))
@@ -317,10 +335,11 @@ static int check_own_chat(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	struct payload *payload = attempt->payload;
+	uint32_t has = dialect_has(candidate->dialect, candidate->model, true);
 
 	if (!payload_chat(payload))
 		return payload->chat_error;
-	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &payload->problem);
+	return chat_check(payload->chat, has | (payload->without_media ? lacked_media(attempt) : 0), &payload->problem);
 }
 
 static int refuse_format(struct payload *payload)
@@ -348,6 +367,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 		err = refuse_format(payload);
 	payload->used_call_ids = text_slice(&fit.call_ids);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
+	attempt->extras = fit.sent_extras;
 	note_reasoning(attempt, fit.chat);
 	if (attempt->notes.reasoning_off && payload->api == API_RESPONSES)
 		attempt->notes.reasoning_off = !responses_may_change_effort(payload->json);

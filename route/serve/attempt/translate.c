@@ -140,7 +140,8 @@ static void take_signature(struct attempt *attempt, struct slice text)
 static void note_finish(struct attempt *attempt, const struct chat_event *event)
 {
 	if (event->kind == CHAT_EVENT_FINISH && event->choice == 0)
-		attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
+		attempt_set_finish_reason(
+			attempt, attempt_finish_word(attempt, event->finish, attempt->stream.reader.finish_word));
 }
 
 static void release_doubtful(struct translation *translation, uint32_t choice)

@@ -35,7 +35,7 @@ static const char demo[] =
 	"  # - { name: openai, kind: openai, credentials: [{ api_key: \"${OPENAI_API_KEY}\" }] }\n"
 	"  - { name: demo, kind: openai_compatible, base_url: \"${" DEMO_URL_VARIABLE "}\" } # built in\n"
 	"\nmodels:\n"
-	"  # - { id: \"openai/*\", provider: openai }\n"
+	"  # - { id: \"openai/*\", provider: openai, prompt_cache: auto }\n"
 	"  - id: demo\n"
 	"    provider: demo\n"
 	"    price: { input: 0, output: 0 }\n"
@@ -120,11 +120,21 @@ static void add_provider(
 		add(yaml, "    credentials:\n      - api_key: @\n", key);
 }
 
+/* A key with a budget cannot call a model without a price. But a cloud's model at the price 0 would escape it. */
+static void add_wildcard(const struct service *service, const char *base, struct text *yaml)
+{
+	bool is_free = service->is_engine && !(base && strstr(base, "ollama.com"));
+
+	add(yaml, "  - { id: \"%/*\", provider: %, % }\n", service->names[0], service->names[0],
+		is_free ? "price: { input: 0, output: 0 }" : "prompt_cache: auto");
+}
+
 void starter_write_provider(const struct service *service, const char *base, const char *key, struct text *yaml)
 {
 	add(yaml, "providers:\n");
 	add_provider(service, base, NULL, key, yaml);
-	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+	add(yaml, "\nmodels:\n");
+	add_wildcard(service, base, yaml);
 }
 
 static bool find_file(const struct starter *starter, const char *name, char path[static PATH_MAX + NAME_MAX])
@@ -166,9 +176,12 @@ static bool offers_any(bool yielding, const char *listen)
 
 static void add_wildcards(bool yielding, const char *listen, struct text *yaml)
 {
-	for (const struct service *service = known_services; service->kind; service++)
+	for (const struct service *service = known_services; service->kind; service++) {
+		const char *base = first_set(service->bases, listen);
+
 		if (is_offered(service, listen) && yields(service, listen) == yielding)
-			add(yaml, "  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+			add_wildcard(service, base ? getenv(base) : NULL, yaml);
+	}
 }
 
 static void add_offered(const char *listen, struct text *yaml)

@@ -17,7 +17,8 @@ struct service {
 	const char *path;          /* often left off the address; NULL: none */
 	const char *example;       /* a cheap model for a first call; may be NULL */
 	bool keyless;
-	bool yields; /* to the providers that the first releases found: see starter.c */
+	bool is_engine; /* it runs models itself, and bills nothing; a proxy may need no key either */
+	bool yields;    /* to the providers that the first releases found: see starter.c */
 };
 
 extern const struct service known_services[]; /* ends with a row of zeros */

@@ -385,8 +385,6 @@ static void refused(void **state)
 		{&chat_openai, &chat_anthropic, OPENAI "\"messages\":[{\"role\":\"tool\",\"content\":\"x\"}]}",
 			"invalid_value", "messages"},
 		{&chat_openai, &chat_anthropic, TOOL_CALL("[1]"), "invalid_value", "messages"},
-		{&chat_openai, &chat_anthropic, TOOL_CALL("{\\\"x\\\":"), "invalid_value", "messages"},
-		{&chat_openai, &chat_anthropic, TOOL_CALL("{} {}"), "invalid_value", "messages"},
 		{&chat_openai, &chat_anthropic, PART("{\"type\":\"input_audio\",\"input_audio\":{}}"), "invalid_value",
 			"messages"},
 		{&chat_openai, &chat_anthropic,

@@ -147,6 +147,7 @@ providers:
 - name: "moonshot"
   models:
   - { names: "kimi-k2.[5-9]* kimi-k[3-9]*", sampling: never }
+  - { names: "kimi-k2-thinking* kimi-k2.[7-9]* kimi-k[3-9]*", always_thinks: true }
 
 - name: "mistral"
   models:
@@ -249,7 +250,7 @@ providers:
   - { names: "gpt-[5-9]* o[134] o[134]-* gemini-[3-9]* *deepseek-r1* *deepseek-v4* *-thinking*", reasons_for_minutes: true }
   # Reported.
   - { names: "*deepseek-v4* deepseek-reasoner deepseek-flash", wants_reasoning_back: true }
-  - { names: "*glm-4.[5-9]* *glm-4p[5-9]* *glm-[5-9]* *kimi-k[2-9]*", wants_reasoning_back: true }
+  - { names: "*glm-4.[5-9]* *glm-4p[5-9]* *glm-[5-9]* *kimi-k[2-9]* *mimo-v[2-9]*", wants_reasoning_back: true }
   - { names: "*gemini-*-image* *nano-banana* *gpt-[5-9]*-image*", makes_images: true }
   - { names: "gpt-image-* chatgpt-image-*", only_base64_images: true }
   - { names: "*claude* *anthropic.*", vendor: anthropic }

@@ -103,6 +103,7 @@ static inline struct plan_request plan_request_of(struct model_call *call)
 		.facts = &call->inputs,
 		.api = call->payload.api,
 		.stream = call->payload.stream,
+		.doubts_catalog = call->payload.doubts_catalog,
 		.tokens = payload_tokens_by_size(&call->payload),
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
@@ -161,18 +162,27 @@ static bool may_end_in_history(const struct payload *payload)
 	       payload->chat->needs & CHAT_PREFILL && !payload->chat->prefix;
 }
 
-/* Clients also use such a message as a prefill, so it counts as history only where no candidate can continue it. */
+/*
+ * Clients also use such a message as a prefill, so it counts as history only where no candidate can continue it.
+ * Likewise, a tool's screenshot is left out only where none can see it. It stays in the history, so a refusal would
+ * end the conversation. And the catalog may choose among candidates, but a provider may take more than it knows.
+ */
 enum call_step plan_candidates(struct model_call *call)
 {
+	struct payload *payload = &call->payload;
 	enum call_step next;
 
-	call->payload.ends_in_history = false;
+	payload->ends_in_history = payload->without_media = payload->doubts_catalog = false;
 	next = plan_as_asked(call);
 	if (call->plan.candidate_count || !(call->plan.verdicts_given & 1u << VERDICT_NO_CAPABILITY) ||
-		call->plan.again_ns || call->plan.verdicts_given & 1u << VERDICT_LIMITED ||
-		!may_end_in_history(&call->payload))
+		call->plan.again_ns || call->plan.verdicts_given & 1u << VERDICT_LIMITED)
 		return next;
-	call->payload.ends_in_history = true;
+	payload->ends_in_history = may_end_in_history(payload);
+	payload->without_media = payload->chat && payload_is_chat(payload) && fitness_media_of_tools(call);
+	payload->doubts_catalog =
+		payload->api == API_COMPLETIONS || (payload->chat && payload->chat->needs & CHAT_OWN_TOOLS);
+	if (!payload->ends_in_history && !payload->without_media && !payload->doubts_catalog)
+		return next;
 	plan_begin(&call->plan);
 	return plan_as_asked(call);
 }

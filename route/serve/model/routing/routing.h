@@ -63,6 +63,7 @@ enum call_step plan_candidates(struct model_call *call);
 
 /* fitness.c */
 enum receipt_verdict fitness_judge(void *context, struct candidate *candidate); /* the context is the model call */
-void fitness_take_second_way(struct candidate *candidate);                      /* see route/serve/attempt/bedrock.h */
+uint32_t fitness_media_of_tools(struct model_call *call);  /* CHAT_VISION, CHAT_FILES: what only results have */
+void fitness_take_second_way(struct candidate *candidate); /* see route/serve/attempt/bedrock.h */
 
 #endif

@@ -175,7 +175,7 @@ const tests = {
       const { price } = await (
         await fetch(`${user.base}/v1/models/${id}`, { headers: { authorization: `Bearer ${KEY}` } })
       ).json();
-      assert.equal(price?.output > 0, kind in priced, id);
+      assert.ok(kind in priced ? price.output > 0 : price.output === 0, id);
     }
     assert.equal(
       (await call("xai/grok-4-0709", { stop: "END", frequency_penalty: 1 }))
@@ -187,6 +187,20 @@ const tests = {
     );
     assert.equal((await call("moonshot/kimi-k2.6", { temperature: 0.2 })).get("x-gateway-dropped"), "temperature");
     await gateway.stop();
+  },
+
+  async "init turns the prompt cache on, and makes only a server of one's own free"(user, { mock }) {
+    const modelsOf = async (env) => {
+      await user.shell("tollgate init --force", env);
+      return user.read("tollgate.yaml").match(/(?<=^ {2}- { id: "\w+\/\*", provider: ).*(?= }$)/gm);
+    };
+    const env = { ANTHROPIC_API_KEY: "k", OLLAMA_API_BASE: mock.base, LITELLM_PROXY_API_BASE: mock.base };
+    assert.deepEqual(await modelsOf(env), [
+      "anthropic, prompt_cache: auto",
+      "ollama, price: { input: 0, output: 0 }",
+      "litellm, prompt_cache: auto",
+    ]);
+    assert.deepEqual(await modelsOf({ OLLAMA_API_BASE: "https://ollama.com" }), ["ollama, prompt_cache: auto"]);
   },
 
   async "a key that the first releases ignored takes no model's name, and does not replace the setup file"(

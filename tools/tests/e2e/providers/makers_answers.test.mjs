@@ -1,0 +1,160 @@
+// What makers really send or accept, and the simulator does not: odd finish reasons, cut calls and their own tools.
+import assert from "node:assert/strict";
+import { receiptOf } from "../support/admin.mjs";
+import { KEY, chat } from "../support/harness.mjs";
+import { EVENTS, event, openScripted } from "../support/scripted_world.mjs";
+
+const YAML = `
+providers:
+  - { name: router, kind: openrouter, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+  - { name: proxy, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+  - { name: groq, kind: groq, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+  - { name: openai, kind: openai, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+  - { name: anthropic, kind: anthropic, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+models:
+  - { id: routed, provider: router, upstream_model: any }
+  - { id: proxied-claude, provider: proxy, upstream_model: claude-sonnet-4-6 }
+  - { id: compound, provider: groq, upstream_model: groq/compound }
+  - { id: gpt, provider: openai, upstream_model: gpt-4o }
+  - { id: listed, provider: openai, upstream_model: gpt-4o, capabilities: [chat] }
+  - { id: open, provider: openai, upstream_model: qwen3.6-27b, capabilities: [chat, responses, tools] }
+  - { id: blind, provider: anthropic, upstream_model: glm-5.2, capabilities: [chat, tools] }
+keys: [{ name: app, secret: ${KEY} }]
+`;
+const CHAT = "/v1/chat/completions";
+const USAGE = { prompt_tokens: 9, completion_tokens: 9 };
+const CUT = { id: "call_1", type: "function", function: { name: "look", arguments: '{"city": "Os' } };
+const RESPONSE = { id: "resp_1", status: "completed", usage: { input_tokens: 9, output_tokens: 9 } };
+const SAID = { type: "message", role: "assistant", content: [{ type: "output_text", text: "Hi" }] };
+
+const answers = (world, message, ending) =>
+  world.answer(({ body }) => {
+    if (!body.stream) return [200, { id: "c", choices: [{ index: 0, message, ...ending }], usage: USAGE }];
+    const last = { id: "c", choices: [{ index: 0, delta: {}, ...ending }], usage: USAGE };
+    return [
+      200,
+      `${event({ id: "c", choices: [{ index: 0, delta: message }] })}${event(last)}data: [DONE]\n\n`,
+      EVENTS,
+    ];
+  });
+const answersHi = (world) => answers(world, { content: "Hi" }, { finish_reason: "stop" });
+
+async function expectEnd(world, stopReason, onReceipt) {
+  for (const stream of [false, true]) {
+    const { text, id } = await world.ask("/v1/messages", chat("routed", { stream, max_tokens: 99 }));
+    assert.match(text, new RegExp(`"stop_reason":"${stopReason}"`));
+    assert.equal((await receiptOf(world, id)).finish_reason, onReceipt);
+  }
+}
+
+const afterUse = (model, content, more) => ({
+  model,
+  max_tokens: 99,
+  messages: [
+    { role: "user", content: "Look." },
+    { role: "assistant", content: [{ type: "tool_use", id: "call_1", name: "look", input: {} }] },
+    { role: "user", content: [{ type: "tool_result", tool_use_id: "call_1", content, ...more }] },
+  ],
+});
+
+const tests = {
+  async "a maker's word for a limit or a filter is that, and an unknown one is a stop that the receipt keeps"(world) {
+    for (const [word, ...ends] of [
+      ["model_context_window_exceeded", "max_tokens", "length"],
+      ["sensitive", "refusal", "content_filter"],
+      ["tired", "end_turn", "tired"],
+      ["x".repeat(99), "end_turn", "stop"],
+    ]) {
+      await answers(world, { content: "Half" }, { finish_reason: word });
+      await expectEnd(world, ...ends);
+    }
+  },
+
+  async "a call that the limit has cut at OpenRouter ends at that limit"(world) {
+    for (const native of ["length", "max_tokens", "MAX_TOKENS"]) {
+      const ending = { finish_reason: "tool_calls", native_finish_reason: native };
+      await answers(world, { tool_calls: [{ index: 0, ...CUT }] }, ending);
+      await expectEnd(world, "max_tokens", "length");
+    }
+  },
+
+  async "a conversation goes on behind a cut call"(world) {
+    await answersHi(world);
+    const input = [
+      { role: "user", content: "Look." },
+      { type: "function_call", call_id: CUT.id, ...CUT.function },
+      { type: "function_call_output", call_id: CUT.id, output: "The arguments are no JSON." },
+    ];
+    const messages = afterUse("routed", "The arguments are no JSON.");
+    messages.messages[1].content[0].input = CUT.function.arguments;
+    for (const [target, body] of [
+      ["/v1/responses", { model: "routed", input }],
+      ["/v1/messages", messages],
+    ]) {
+      const { status, text } = await world.ask(target, body);
+      assert.equal(status, 200, text);
+      assert.equal(world.calls.at(-1).body.messages[1].tool_calls[0].function.arguments, "{}");
+    }
+  },
+
+  async "a proxy gets a result's mark on its message, and none if it refuses marks"(world) {
+    const mark = { type: "ephemeral", ttl: "1h" },
+      body = afterUse("proxied-claude", "Rain.", { cache_control: mark });
+    await world.answer(({ body }) =>
+      body.messages[2].cache_control
+        ? [400, { error: { message: 'json: unknown field "cache_control"' } }]
+        : [200, { choices: [{ message: { content: "Hi" }, finish_reason: "stop" }], usage: USAGE }],
+    );
+    assert.equal((await world.ask("/v1/messages", body)).status, 200);
+    const result = { role: "tool", tool_call_id: "call_1", content: "Rain." };
+    assert.deepEqual(
+      world.calls.map(({ body }) => body.messages[2]),
+      [{ ...result, cache_control: mark }, result],
+    );
+  },
+
+  async "an untranslated request loses a tool's screenshot too, if its model cannot see"(world) {
+    const source = { type: "base64", media_type: "image/png", data: "iVBORw0KGgo=" };
+    const usage = RESPONSE.usage;
+    await world.answer(() => [200, { content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage }]);
+    assert.equal((await world.ask("/v1/messages", afterUse("blind", [{ type: "image", source }]))).status, 200);
+    assert.match(world.calls[0].body.messages[2].content[0].content[0].text, /cannot read/);
+
+    await world.answer(() => [200, { ...RESPONSE, output: [SAID] }]);
+    const output = [{ type: "input_image", image_url: `data:image/png;base64,${source.data}` }];
+    const input = [
+      { type: "function_call", call_id: "c", name: "look", arguments: "{}" },
+      { type: "function_call_output", call_id: "c", output },
+    ];
+    assert.equal((await world.ask("/v1/responses", { model: "open", input })).status, 200);
+    assert.match(world.calls[0].body.input[1].output[0].text, /cannot read/);
+  },
+
+  async "the provider decides on its own kind of tool"(world) {
+    await answersHi(world);
+    const tools = [{ type: "browser_search" }];
+    assert.equal((await world.ask(CHAT, chat("compound", { tools }))).status, 200);
+    assert.deepEqual(world.calls[0].body.tools, tools);
+    const functions = [{ type: "function", function: { name: "look" } }];
+    assert.equal((await world.ask(CHAT, chat("compound", { tools: functions }))).status, 400);
+  },
+
+  async "the provider decides on a chat model at /v1/completions, unless the operator has"(world) {
+    await world.answer(() => [200, { choices: [{ text: "Hi", finish_reason: "stop" }], usage: USAGE }]);
+    assert.equal((await world.ask("/v1/completions", { model: "gpt", prompt: "Say" })).status, 200);
+    assert.equal((await world.ask("/v1/completions", { model: "listed", prompt: "Say" })).status, 400);
+  },
+
+  async "an open model gets its reasoning item without an id, which OpenAI's would refuse"(world) {
+    const thought = { type: "reasoning", summary: [], content: [{ type: "reasoning_text", text: "Hm." }] };
+    const input = [{ role: "user", content: "Hi" }, thought, SAID, { role: "user", content: "Go on." }];
+    await world.answer(() => [200, { ...RESPONSE, output: [SAID] }]);
+    for (const model of ["open", "gpt"]) await world.ask("/v1/responses", { model, input });
+    assert.deepEqual(
+      world.calls.map(({ body }) => body.input),
+      [input, input.toSpliced(1, 1)],
+    );
+  },
+};
+
+export const suites = [{ name: "makers' answers", open: (build) => openScripted(build, YAML), tests }];
