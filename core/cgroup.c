@@ -13,6 +13,8 @@
 
 enum { DIGITS_MAX = 18 }; /* version 1 writes "no limit" as a number of 19 digits */
 
+static _Atomic uint64_t stated_memory_bytes;
+
 struct hierarchy {
 	const char *controller; /* of version 1; "": version 2 */
 	void (*lower)(struct cgroup_limits *limits, const char *folder);
@@ -65,6 +67,8 @@ static void lower_by_v2(struct cgroup_limits *limits, const char *folder)
 {
 	lower_cpus(limits, read_number(folder, "cpu.max", 0), read_number(folder, "cpu.max", 1));
 	lower_memory(limits, read_number(folder, "memory.max", 0));
+	/* Beyond this one, the kernel slows every allocation of the process. */
+	lower_memory(limits, read_number(folder, "memory.high", 0));
 }
 
 static void lower_by_v1_cpu(struct cgroup_limits *limits, const char *folder)
@@ -72,9 +76,24 @@ static void lower_by_v1_cpu(struct cgroup_limits *limits, const char *folder)
 	lower_cpus(limits, read_number(folder, "cpu.cfs_quota_us", 0), read_number(folder, "cpu.cfs_period_us", 0));
 }
 
+/* memory.stat also has the limit of groups above, which a container cannot see, such as an ECS task's. */
 static void lower_by_v1_memory(struct cgroup_limits *limits, const char *folder)
 {
+	FILE *file = open_in(folder, "memory.stat");
+	char line[160];
+	uint64_t bytes;
+
 	lower_memory(limits, read_number(folder, "memory.limit_in_bytes", 0));
+	if (!file)
+		return;
+	while (fgets(line, sizeof(line), file)) {
+		struct slice rest = slice_of(line, strcspn(line, "\n"));
+
+		if (slice_equal(word_after(&rest, 0), SLICE("hierarchical_memory_limit")) &&
+			slice_decimal(rest, DIGITS_MAX, &bytes))
+			lower_memory(limits, bytes);
+	}
+	fclose(file);
 }
 
 static bool lists(struct slice list, const char *name)
@@ -180,7 +199,13 @@ struct cgroup_limits cgroup_read_own(void)
 
 	limits.mappings_limited = mapped_bytes != UINT64_MAX;
 	lower_memory(&limits, mapped_bytes);
+	lower_memory(&limits, stated_memory_bytes);
 	return limits;
+}
+
+void cgroup_state_memory(uint64_t bytes)
+{
+	stated_memory_bytes = bytes;
 }
 
 /* `word` of /proc/self/statm has the pages that count against the resource. */

@@ -22,8 +22,11 @@ struct cgroup_limits {
  */
 struct cgroup_limits cgroup_read(const char *root);
 
-/* This process's limits. RLIMIT_DATA and RLIMIT_AS lower `memory_bytes` too. */
+/* This process's limits. RLIMIT_DATA and RLIMIT_AS lower `memory_bytes` too, and so does a stated limit. */
 struct cgroup_limits cgroup_read_own(void);
+
+/* Tells of a limit that the process cannot see. 0: there is none. */
+void cgroup_state_memory(uint64_t bytes);
 
 /* How much more this process may map now. UINT64_MAX: there is no limit. */
 uint64_t cgroup_mappable_bytes(void);

@@ -5,8 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/clock.h"
+
+#define PAUSE_NS NS_PER_S /* a turn that begins this much too late follows a pause of the process */
 
 static void read_wall(struct shard *shard)
 {
@@ -80,9 +83,23 @@ void shard_begin(struct shard *shard)
 	shard_current = outer;
 }
 
+/*
+ * While the process was paused, its peers went on sending. What they sent is read before any timer can blame them for a
+ * silence. A turn takes only so many events, so this goes on until none is left, but no longer than PAUSE_NS.
+ */
+static void catch_up(struct shard *shard)
+{
+	const uint64_t end_ns = shard->now_ns + PAUSE_NS;
+
+	do
+		run_turn_end(shard);
+	while (ring_turn(shard->ring, 0, &shard->now_ns) > 0 && shard->now_ns < end_ns);
+}
+
 void shard_turn(struct shard *shard, uint64_t until_ns)
 {
 	const struct shard *outer = shard_current; /* the simulation runs a shard's last turns within the one that joins it */
+	const uint64_t due_ns = MAX(until_ns, shard->now_ns);
 	int rc;
 
 	shard_current = shard;
@@ -92,8 +109,11 @@ void shard_turn(struct shard *shard, uint64_t until_ns)
 		fprintf(stderr, "tollgate: %s: waiting for I/O: %s\n", shard->name, strerror(-rc));
 		abort(); /* nothing on this shard can go on without its ring */
 	}
-	if (shard->now_ns - shard->wall_read_ns >= NS_PER_S)
+	if (shard->now_ns - shard->wall_read_ns >= NS_PER_S) {
 		read_wall(shard);
+		if (shard->now_ns > due_ns && shard->now_ns - due_ns >= PAUSE_NS)
+			catch_up(shard);
+	}
 	timers_run(&shard->timers, shard->now_ns);
 	mailbox_open_all(&shard->mailbox);
 	run_turn_end(shard);

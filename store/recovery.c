@@ -173,8 +173,8 @@ static int make(struct journal **journal, const char *path, size_t bytes, char *
 	rand_system(&generation, sizeof(generation));
 	rc = journal_open(journal, path, bytes, generation);
 	if (rc < 0)
-		snprintf(why, why_bytes, "cannot make %s of %zu bytes: %s", path ? path : "a journal", bytes,
-			strerror(-rc));
+		snprintf(why, why_bytes, "cannot make %s of %zu bytes: %s%s", path ? path : "a journal", bytes,
+			strerror(-rc), rc == -ENOSPC ? ". Each worker thread needs one, so free some space or lower `shards`" : "");
 	return rc;
 }
 

@@ -22,6 +22,7 @@ enum { TRIMS_AFTER_PEAK = 3 }; /* what is freed after the first one changes no m
 /* Parts of the limit, in sixteenths. */
 enum {
 	USABLE_PARTS = 14, /* the rest is for the kernel's buffers, and for what is taken between two ticks */
+	HELD_PARTS = 12,   /* the rest is for caches, the store, and what threads keep or have still to free */
 	SHORT_PARTS = 9,   /* callers' and the node's own together, from where on nothing is kept */
 	LEAST_HELD_PARTS = 1,
 	RELOAD_PARTS = 8, /* the node's own, from where on only urgent reloads pass */
@@ -67,8 +68,9 @@ static void set_bound(struct node *node, uint64_t own_bytes)
 {
 	uint64_t usable_bytes = parts_of_limit(node, USABLE_PARTS);
 	uint64_t left_bytes = MAX(usable_bytes - MIN(own_bytes, usable_bytes), parts_of_limit(node, LEAST_HELD_PARTS));
+	uint64_t max_bytes = MIN(parts_of_limit(node, HELD_PARTS), node->memory->held_max_bytes);
 
-	held_bytes_set_bound(node->gateway.services.held, MIN(left_bytes, node->memory->held_max_bytes));
+	held_bytes_set_bound(node->gateway.services.held, MIN(left_bytes, max_bytes));
 }
 
 void node_memory_open(struct node *node, uint64_t held_max_bytes)
@@ -77,7 +79,7 @@ void node_memory_open(struct node *node, uint64_t held_max_bytes)
 	unsigned shard_count = node->options.shard_count, count = shard_count + offload->count;
 	struct node_memory *memory = calloc(1, sizeof(*memory) + count * sizeof(memory->sheddings[0]));
 
-	held_bytes_set_bound(node->gateway.services.held, held_max_bytes);
+	held_bytes_set_bound(node->gateway.services.held, MIN(parts_of_limit(node, HELD_PARTS), held_max_bytes));
 	if (!memory) /* the bound then stays as it is */
 		return;
 	memory->held_max_bytes = held_max_bytes;
@@ -90,6 +92,13 @@ void node_memory_open(struct node *node, uint64_t held_max_bytes)
 						     : offload->lanes[(size_t)(i - shard_count) * OFFLOAD_LANES].thread;
 	node->memory = memory;
 	set_bound(node, memory->least_own_bytes);
+}
+
+void node_memory_set_limit(struct node *node, uint64_t limit_bytes)
+{
+	node->options.memory_bytes = limit_bytes;
+	if (node->memory)
+		set_bound(node, measure_own_bytes(node));
 }
 
 /* ---- giving back ---- */

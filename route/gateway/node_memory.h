@@ -8,8 +8,11 @@
 
 #include "route/gateway/node.h"
 
-/* Call it once the shards run. Callers never get more than `held_max_bytes`. */
+/* Call it once the shards run. Callers never get more than `held_max_bytes`, whatever the limit is. */
 void node_memory_open(struct node *node, uint64_t held_max_bytes);
+
+/* What callers may hold follows the new limit at once, and the default bounds on bodies at the next node_reload(). */
+void node_memory_set_limit(struct node *node, uint64_t limit_bytes);
 
 void node_memory_tick(struct node *node); /* several times a second */
 

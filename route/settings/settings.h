@@ -118,6 +118,7 @@ struct settings {
 	struct {
 		unsigned count;
 		enum io_choice io;
+		uint64_t memory_limit_bytes; /* of all together; 0: only the limits that the process can see */
 	} shards;
 	char *region; /* REGION_UNSPECIFIED unless the file has one */
 	struct {

@@ -248,6 +248,9 @@ static const struct schema_field root_fields[] = {
 		"The directory of the store. Changes need a restart."),
 	ROW_INT("disk_reserve_bytes", struct settings, disk.reserve_bytes, 0, 1ll << 50, "268435456",
 		"With less free space in `data_dir`, only receipts and settings are written. Changes need a restart."),
+	ROW_INT("memory_limit_bytes", struct settings, shards.memory_limit_bytes, 64ll << 20, 1ll << 50, NULL,
+		"A [memory limit](operations.md#processor-and-memory-limits) that the gateway cannot see, such as an "
+		"ECS task's. It counts beside the visible ones."),
 	ROW_ENUM("durability", struct settings, disk.durability, durabilities, "process",
 		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` failure. "
 		"With `relaxed`, a response may end before its receipt is written, so a crash can lose that receipt. "

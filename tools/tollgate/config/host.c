@@ -1,17 +1,24 @@
 #include "tools/tollgate/config/host.h"
 
+#include <libgen.h>
+#include <limits.h>
 #include <sched.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <unistd.h>
 
 #include "core/ring/ring.h"
+#include "store/disk.h"
 
 /* With this much memory for each shard, and once more for the rest, nothing shrinks. */
 #define SHARD_AMPLE_BYTES (UINT64_C(1) << 30)
 #define SHARD_LEAST_BYTES (SHARD_AMPLE_BYTES >> CGROUP_SHIFT_MAX)
 /* A shard maps its buffers and pools whole, which only a limit on mappings notices. */
 #define SHARD_LEAST_MAPPED_BYTES (SHARD_AMPLE_BYTES / 2)
+/* A shard's journal, and its file of calls in flight. */
+#define SHARD_FILE_BYTES (CONFIG_JOURNAL_BYTES + (UINT64_C(4) << 20))
+
+enum { DISK_PARTS = 4 }; /* the shards' files take one of these, and another during an upgrade */
 
 int host_choose_io(struct host_io *io, enum io_choice choice)
 {
@@ -64,16 +71,32 @@ void host_review_congestion(const struct settings *settings, void (*tell)(void *
 	}
 }
 
-void host_plan_for(
-	struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count, struct cgroup_limits limits)
+void host_plan_for(struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count,
+	struct cgroup_limits limits, uint64_t disk_bytes)
 {
-	uint64_t least_bytes = limits.mappings_limited ? SHARD_LEAST_MAPPED_BYTES : SHARD_LEAST_BYTES;
-	uint64_t affordable_count = MIN(limits.cpus, limits.memory_bytes / least_bytes);
+	const uint64_t least_bytes = limits.mappings_limited ? SHARD_LEAST_MAPPED_BYTES : SHARD_LEAST_BYTES;
+	const struct {
+		const char *name;
+		uint64_t shard_count;
+	} bounds[] = {
+		{"the CPU quota", limits.cpus},
+		{"the memory limit", limits.memory_bytes / least_bytes},
+		{"the size of the disk of data_dir",
+			disk_bytes ? disk_bytes / DISK_PARTS / SHARD_FILE_BYTES : UINT64_MAX},
+	};
+	uint64_t affordable_count = cpu_count;
+	const char *short_of = nullptr;
 	bool pinned;
 
-	plan->shard_count = shards ? shards : (unsigned)MAX(MIN(cpu_count, affordable_count), 1);
+	for (size_t i = 0; i < countof(bounds); i++)
+		if (MAX(bounds[i].shard_count, 1) < affordable_count) {
+			affordable_count = MAX(bounds[i].shard_count, 1);
+			short_of = bounds[i].name;
+		}
+	plan->shard_count = shards ? shards : (unsigned)MAX(affordable_count, 1);
+	plan->short_of = shards ? nullptr : short_of;
 	/* Containers with limits share the host's processors. If they pinned their shards, all would use the first. */
-	pinned = plan->shard_count <= cpu_count && affordable_count >= cpu_count;
+	pinned = plan->shard_count <= cpu_count && !short_of;
 	for (unsigned i = 0; i < plan->shard_count; i++)
 		plan->cpus[i] = pinned ? cpus[i] : -1;
 	plan->memory_bytes = limits.memory_bytes;
@@ -81,7 +104,24 @@ void host_plan_for(
 	plan->memory_shift = cgroup_memory_shift(limits, (plan->shard_count + 1) * SHARD_AMPLE_BYTES);
 }
 
-void host_plan(struct host_plan *plan, unsigned shards)
+static struct cgroup_limits limits_of(const struct settings *settings)
+{
+	cgroup_state_memory(settings->shards.memory_limit_bytes);
+	return cgroup_read_own();
+}
+
+/* A first start makes data_dir only later, on the file system of the nearest folder above it. */
+static uint64_t disk_bytes_of(const char *data_dir)
+{
+	char path[PATH_MAX], *folder = path;
+
+	snprintf(path, sizeof(path), "%s", data_dir);
+	while (access(folder, F_OK) < 0 && strlen(folder) > 1)
+		folder = dirname(folder);
+	return disk_size_bytes(folder);
+}
+
+void host_plan(struct host_plan *plan, const struct settings *settings)
 {
 	int cpus[SETTINGS_SHARDS_MAX];
 	unsigned count = 0;
@@ -92,21 +132,20 @@ void host_plan(struct host_plan *plan, unsigned shards)
 	for (int cpu = 0; cpu < CPU_SETSIZE && count < SETTINGS_SHARDS_MAX; cpu++)
 		if (CPU_ISSET((size_t)cpu, &set))
 			cpus[count++] = cpu;
-	host_plan_for(plan, shards, cpus, count, cgroup_read_own());
+	host_plan_for(
+		plan, settings->shards.count, cpus, count, limits_of(settings), disk_bytes_of(settings->data_dir));
 }
 
-uint64_t host_memory_bytes(const struct host_plan *plan)
+uint64_t host_memory_bytes(const struct settings *settings)
 {
-	return MIN(plan->memory_bytes, (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+	const uint64_t machine_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+	const uint64_t limit_bytes = limits_of(settings).memory_bytes;
+
+	return MIN(limit_bytes, machine_bytes);
 }
 
-/*
- * The rest is for caches, the store, and what threads keep or have still to free. A limit on mappings counts much more
- * of that, above all the indexes of parsers.
- */
-uint64_t host_held_bytes(const struct host_plan *plan)
+/* A limit on mappings counts much more than is resident, above all the indexes of parsers. */
+uint64_t host_held_bytes(void)
 {
-	uint64_t mappable_bytes = cgroup_mappable_bytes();
-
-	return MIN(host_memory_bytes(plan) / 4 * 3, mappable_bytes / 2);
+	return cgroup_mappable_bytes() / 2;
 }

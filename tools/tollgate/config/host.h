@@ -31,18 +31,23 @@ struct host_plan {
 	unsigned memory_shift;         /* for struct shard_options */
 	uint64_t memory_bytes;         /* the limit; UINT64_MAX: none */
 	bool mappings_limited;         /* as in struct cgroup_limits */
+	const char *short_of;          /* what keeps the default number of shards below that of the cores; else NULL */
 };
 
-/* `shards` is the setting. `cpus` lists the processors that the process may run on. */
-void host_plan_for(
-	struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count, struct cgroup_limits limits);
+/*
+ * `shards` is the setting. `cpus` lists the processors that the process may run on. `disk_bytes` is the size of the
+ * file system of data_dir, or 0 if that is unknown.
+ */
+void host_plan_for(struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count,
+	struct cgroup_limits limits, uint64_t disk_bytes);
 
 /* The same for this process. */
-void host_plan(struct host_plan *plan, unsigned shards);
+void host_plan(struct host_plan *plan, const struct settings *settings);
 
-uint64_t host_memory_bytes(const struct host_plan *plan); /* the limit, or else what the machine has */
+/* Reads the memory limit anew, and states that of `settings`. Without a limit, it is what the machine has. */
+uint64_t host_memory_bytes(const struct settings *settings);
 
-/* The most memory that the gateway may hold for its callers. Call it once the shards have mapped what they need. */
-uint64_t host_held_bytes(const struct host_plan *plan);
+/* What a limit on mappings leaves for callers. Call it once the shards have mapped what they need. */
+uint64_t host_held_bytes(void);
 
 #endif

@@ -282,7 +282,10 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 		node_memory_admit_reload(node,
 			!is_edit || is_forced(config) || may_be_urgent(node_settings(node), settings), why,
 			sizeof(why))) {
+		node_memory_set_limit(node, host_memory_bytes(settings));
 		rc = make_current(node, settings, why, sizeof(why));
+		if (rc < 0)
+			node_memory_set_limit(node, host_memory_bytes(node_settings(node)));
 	} else {
 		settings_free(settings);
 		rc = -EINVAL;

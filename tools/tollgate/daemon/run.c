@@ -172,7 +172,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES},
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.memory_shift = run->plan.memory_shift,
-		.memory_bytes = host_memory_bytes(&run->plan),
+		.memory_bytes = host_memory_bytes(settings),
 		.reloads = &run->reloads,
 		.exchanges_config = true,
 		.runs_weekly = true,
@@ -472,7 +472,9 @@ static int run_gateway(const struct arguments *arguments)
 	}
 	run_say_data_dir(&run.config, settings->data_dir);
 	data_dir_close(settings->data_dir, run_warn, &run.config);
-	host_plan(&run.plan, settings->shards.count);
+	host_plan(&run.plan, settings);
+	if (run.plan.short_of)
+		run_say(&run.config, LOG_INFO, "tollgate: %s allows fewer worker threads than there are cores; `shards` sets their number", run.plan.short_of);
 	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX, run.plan.mappings_limited);
 	find_name(&run, &settings->cluster);
 	disk_maps_catch_faults();
@@ -489,7 +491,7 @@ static int run_gateway(const struct arguments *arguments)
 		run_watch_open(&run.watch, &run.config, run.node);
 		editor_init(&run.editor, &run.config, run.node);
 		run_config_review(&run.config, run.node, NULL);
-		node_memory_open(run.node, host_held_bytes(&run.plan));
+		node_memory_open(run.node, host_held_bytes());
 		restrict_system_calls(&run);
 		run.control.node = run.node;
 		control_ready(&run.control, node_gateway(run.node));
