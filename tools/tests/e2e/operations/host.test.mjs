@@ -63,11 +63,18 @@ const pauses = {
       await sleep(IDLE_MS + 1500); // The length of the pause is the subject.
     });
     const texts = await Promise.all(responses.map((response) => response.text()));
-    assert.equal(texts.filter((text) => /"lo".*\[DONE\]/s.test(text) && !text.includes('"error"')).length, STREAM_COUNT);
+    assert.equal(
+      texts.filter((text) => /"lo".*\[DONE\]/s.test(text) && !text.includes('"error"')).length,
+      STREAM_COUNT,
+    );
   },
 };
 
 export const suites = [
   { name: "host", open: (build) => openScripted(build, yamlOf("auto")), tests: limits },
-  ...["auto", "epoll"].map((io) => ({ name: `host, io ${io}`, open: (build) => openScripted(build, yamlOf(io)), tests: pauses })),
+  ...["auto", "epoll"].map((io) => ({
+    name: `host, io ${io}`,
+    open: (build) => openScripted(build, yamlOf(io)),
+    tests: pauses,
+  })),
 ];
