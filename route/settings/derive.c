@@ -197,6 +197,17 @@ void settings_derive_key_id(struct settings_load *load, struct key_settings *key
 	key->id[3 + ULID_TEXT_BYTES] = 0;
 }
 
+static uint32_t named_members(const struct schema *section, const struct config_node *node, const char *name)
+{
+	const struct schema *schema = schema_find(section, slice_of_string(name))->object;
+	uint32_t members = 0;
+
+	for (unsigned i = 0; i < schema->count; i++)
+		if (config_member(config_member(node, name), schema->fields[i].name))
+			members |= UINT32_C(1) << i;
+	return members;
+}
+
 static void derive_declared(struct settings_load *load, enum section section)
 {
 	const struct schema_field *row = section_row(section);
@@ -205,6 +216,10 @@ static void derive_declared(struct settings_load *load, enum section section)
 	for (unsigned i = 0; i < row->object->count; i++)
 		if (!config_is_null(config_member(node, row->object->fields[i].name)))
 			load->settings->declared[section] |= UINT32_C(1) << i;
+	if (section == SECTION_ROUTING) {
+		load->settings->routing.more.declared_retries = named_members(row->object, node, "retries");
+		load->settings->routing.more.declared_hedge = named_members(row->object, node, "hedge");
+	}
 }
 
 /* A single gateway refuses new calls while it drains. In a cluster the other nodes take them, so it can wait longer. */

@@ -65,6 +65,7 @@ struct routing_features {
 	} breaker;
 	bool hedge;
 	uint32_t hedge_after_percentile;
+	uint32_t declared_retries, declared_hedge; /* the members of these maps that the file names, as bits */
 	unsigned rule_count, trial_count;
 	struct rule_settings *rules;
 	struct trial_settings *trials;

@@ -94,9 +94,22 @@ static void copy_fields(const struct schema_field *part, uint32_t fields, const 
 	}
 }
 
-void section_copy(enum section section, uint32_t fields, const struct settings *from, struct settings *to)
+/* For a map of `routing`, whose offsets count from the settings. */
+static void copy_members(const char *name, uint32_t fields, uint32_t members, const struct settings *from, struct settings *to)
 {
-	copy_fields(section_row(section), fields, (const char *)from, (char *)to);
+	const int field = section_field(SECTION_ROUTING, slice_of_string(name));
+
+	if (fields >> field & 1)
+		copy_fields(&section_row(SECTION_ROUTING)->object->fields[field], members, (const char *)from, (char *)to);
+}
+
+void section_copy_undeclared(enum section section, uint32_t fields, const struct settings *from, struct settings *to)
+{
+	copy_fields(section_row(section), fields & ~to->declared[section], (const char *)from, (char *)to);
+	if (section == SECTION_ROUTING) {
+		copy_members("retries", fields, ~to->routing.more.declared_retries, from, to);
+		copy_members("hedge", fields, ~to->routing.more.declared_hedge, from, to);
+	}
 	routing_derive_attempts(&to->routing);
 	to->guardrails.active = guardrails_are_active(&to->guardrails);
 }

@@ -19,7 +19,8 @@ bool section_field_may_change(enum section section, unsigned field); /* while th
 bool section_check(
 	enum section section, const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint);
 
-void section_copy(enum section section, uint32_t fields, const struct settings *from, struct settings *to);
+/* Copies those of the fields that the file of `to` does not set. `retries` and `hedge` count member by member. */
+void section_copy_undeclared(enum section section, uint32_t fields, const struct settings *from, struct settings *to);
 void section_print(enum section section, const struct settings *settings, struct text *json); /* for the admin API */
 
 #endif

@@ -261,7 +261,8 @@ static void ask_tenancy(struct request *request, struct slice body)
 		tenancy_split_endpoint(&ask->ask);
 	ask->ask.query = arena_copy(&request->arena, request->http->head.query);
 	ask->ask.body = arena_copy_padded(&request->arena, body);
-	if (ask->ask.query.data && ask->ask.body.data && admin_read_if_match(request, &ask->ask))
+	ask->ask.idempotency_key = arena_copy(&request->arena, request_header(request, SLICE("idempotency-key")));
+	if (ask->ask.query.data && ask->ask.body.data && ask->ask.idempotency_key.data && admin_read_if_match(request, &ask->ask))
 		start(request, ask);
 	else
 		request_refuse_memory(request);

@@ -173,8 +173,7 @@ void stored_section_warn(const struct stored_section *stored, struct log_writer 
 void stored_section_apply(const struct stored_section *stored, struct settings *settings)
 {
 	if (stored)
-		section_copy(stored->section, stored->given & ~settings->declared[stored->section], &stored->values,
-			settings);
+		section_copy_undeclared(stored->section, stored->given, &stored->values, settings);
 }
 
 uint32_t stored_section_fields(const struct stored_section *stored)

@@ -179,6 +179,7 @@ struct tenancy_ask {
 	struct slice part;        /* of a project: an endpoint's slug, empty for all of them; NULL data: the whole */
 	struct slice body;        /* with BUFFER_PADDING_BYTES behind it */
 	struct slice if_match;    /* the header, for a change; empty: there is none */
+	struct slice idempotency_key; /* likewise, for TENANCY_CREATE */
 	struct slice trail;       /* of TENANCY_OFFBOARD: the other nodes' parts, joined */
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
 	/*

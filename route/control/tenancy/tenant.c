@@ -1,6 +1,7 @@
 /* Keys, teams, workspaces and tokens as rows and as JSON: see tenant.h. */
 #include "route/control/tenancy/tenant.h"
 
+#include "route/control/tenancy/replay.h"
 #include "core/base64.h"
 #include "core/buffer.h"
 #include "core/clock.h"
@@ -377,12 +378,13 @@ static const struct schema_field meta_fields[] = {
 	ROW_INT("ungranted_weight", struct tenant_meta, ungranted_weight, INT32_MIN, INT32_MAX, "0"), /* from here on */
 	ROW_TEXT("maker", struct tenant_meta, maker), /* a row may end */
 	ROW_TEXT("maker_name", struct tenant_meta, maker_name),
+	ROW_SHA256("request_sha256", request_sha256),
 };
 const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
-	const unsigned left_out = tenant->meta.maker ? 0 : 2 + !tenant->meta.ungranted_weight;
+	const unsigned left_out = replay_is_possible(tenant) ? 0 : tenant->meta.maker ? 1 : 3 + !tenant->meta.ungranted_weight;
 	const struct schema meta = {meta_fields, tenant_meta_schema.count - left_out};
 
 	assert(!tenant->abridged);

@@ -1,5 +1,6 @@
 #include "route/control/tenancy/tenant_index.h"
 
+#include "route/control/tenancy/replay.h"
 #include "core/rand.h"
 #include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/edits/carry.h"
@@ -171,8 +172,11 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 {
 	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
 	const struct key_settings *key = &tenant->item.key;
+	char memory[REPLAY_NAME_BYTES];
+	const char *request = replay_is_possible(tenant) ? replay_name(tenant->meta.request_sha256, memory) : nullptr;
 
-	if (!link_group(index, tenant, GROUP_WORKSPACE, tenant_workspace_of(shape, &tenant->item), in))
+	if (!link_group(index, tenant, GROUP_WORKSPACE, tenant_workspace_of(shape, &tenant->item), in) ||
+		!link_group(index, tenant, GROUP_REQUEST, request, in))
 		return false;
 	if (tenant->kind == TENANT_PERSONAL_KEY)
 		return link_personal_key(index, tenant, in);

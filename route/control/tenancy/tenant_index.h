@@ -46,6 +46,7 @@ enum tenant_group {
 	GROUP_EXPIRING, /* keys that expire, or whose previous secret does */
 	GROUP_PERSON,   /* personal keys, by tenant_person_digest() */
 	GROUP_ANY_CASE, /* personal keys and keys with a `user`, by tenant_any_case_digest() */
+	GROUP_REQUEST,  /* what was created with an Idempotency-Key, by replay_name() */
 	GROUP_OWNED,    /* keys with a `user` */
 };
 

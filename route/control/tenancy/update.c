@@ -7,6 +7,7 @@
 #include "route/control/tenancy/abridged.h"
 #include "route/control/tenancy/connection.h"
 #include "route/control/tenancy/edits/carry.h"
+#include "route/control/tenancy/replay.h"
 #include "route/control/tenancy/replication/stored_object.h"
 #include "route/control/tenancy/retention/chosen.h"
 
@@ -139,7 +140,8 @@ static bool prepare_new(struct draft *d, struct tenant *tenant, const struct con
 /* With PUT its id is the path's. */
 static bool create(struct draft *d)
 {
-	struct config_node *tree = draft_read_body(d);
+	uint8_t request[2 * REPLAY_HALF_BYTES];
+	struct config_node *tree = replay_is_first(d, request) ? draft_read_body(d) : nullptr;
 	const struct config_entry *hash;
 	struct tenant *tenant;
 
@@ -149,6 +151,7 @@ static bool create(struct draft *d)
 	tenant = draft_read_tenant(d, tree);
 	if (!tenant)
 		return false;
+	memcpy(tenant->meta.request_sha256, request, sizeof(request));
 	if ((tenant->kind == TENANT_TOKEN && !draft_bind_token(d, tenant, tree)) || !prepare_new(d, tenant, hash) ||
 		!draft_check_shares(d, tenant, NULL) || !draft_check_patterns(d, tenant)) {
 		tenant_give(&tenant);

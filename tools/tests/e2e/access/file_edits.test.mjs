@@ -141,6 +141,17 @@ const cases = {
     },
   ],
 
+  "a file that names one member of retries or hedge leaves the stored others": [
+    {},
+    async (world, apply) => {
+      const stored = { hedge: { enabled: false, after_percentile: 70 }, retries: { max_attempts: 5, pause_ms: 9 } };
+      await api(world, "PATCH", "/routing", stored);
+      await applies(apply({ routing: { hedge: { enabled: true }, retries: { pause_ms: null, budget_percent: 7 } } }));
+      const { hedge, retries } = await api(world, "GET", "/routing");
+      assert.deepEqual({ ...hedge, ...retries }, { enabled: true, after_percentile: 70, max_attempts: 5, pause_ms: 500, budget_percent: 7 });
+    },
+  ],
+
   "what a declared team lists as unlimited has no stored amount": [
     { keys: [APP] },
     async (world, apply) => {
