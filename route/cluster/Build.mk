@@ -1,5 +1,5 @@
 obj-y += cluster.o config.o connection.o datagrams.o lifecycle.o members.o origin.o bookings.o rpc_client.o rpc_server.o seeds.o status.o
-obj-y += config_exchange.o confirmation.o lone_waits.o problems.o stops.o unknown_peers.o voters.o
+obj-y += config_exchange.o confirmation.o lone_waits.o problems.o stops.o unknown_peers.o voters.o write_claims.o
 
 cluster-test-$(CONFIG_CLUSTER) := config_exchange_test node_test rpc_test unknown_peers_test
 test-y += $(cluster-test-y)

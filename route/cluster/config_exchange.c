@@ -12,6 +12,7 @@
 #include "route/cluster/confirmation.h"
 #include "route/cluster/internal.h"
 #include "route/cluster/record_classes.h"
+#include "route/cluster/write_claims.h"
 #include "store/sealed.h"
 
 #include <assert.h>
@@ -56,6 +57,7 @@ struct config_exchange {
 	bool fetching;
 	uint64_t retry_ns;
 	size_t turn; /* The members are asked in turn. */
+	struct write_claims claims;
 };
 
 /* ---- records ---- */
@@ -332,6 +334,8 @@ static void serve(void *context, struct cluster_request *request)
 	size_t capacity;
 
 	assert_on_shard(cluster_thread(exchange->cluster));
+	if (write_claims_serve(&exchange->claims, exchange->cluster, request))
+		return;
 	pthread_mutex_lock(&exchange->mutex);
 	capacity = exchange->version.size + exchange->secrets.size + 1;
 	reply = packer_over(malloc(capacity), capacity);

@@ -4,16 +4,21 @@
  */
 #include "route/admin/api/admin.h"
 
+#include "route/cluster/write_claims.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/request/authenticate.h"
 
+#include <errno.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 struct admin_ask {
 	struct tenancy_ask ask;
 	struct request *request;
 	struct slice noted;        /* of a note that is stored: the answer */
 	struct tenant_walk people; /* of a deleted team or workspace, whose rows are still to delete */
+	struct write_claim claim;
+	bool has_claim;
 };
 
 bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed)
@@ -161,11 +166,24 @@ static void delete_next_person(struct tenancy_ask *ask)
 	tenancy_ask_start(services->tenancy, ask);
 }
 
+static void conclude(struct tenancy_ask *ask);
+
+static void on_claim_given(struct cluster_call *call)
+{
+	free(call->reply);
+	conclude(&container_of(call, struct admin_ask, claim.call)->ask);
+}
+
 static void conclude(struct tenancy_ask *ask)
 {
 	struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
 	struct request *request = whole->request;
 
+	if (CONFIG(CLUSTER) && whole->has_claim) {
+		whole->has_claim = false;
+		write_claim_give(&whole->claim, request->worker->services->cluster, on_claim_given);
+		return;
+	}
 	if (ask->status != 200 && ask->verb == TENANCY_NOTE && ask->note.undo)
 		ask->note.undo(request, &ask->note);
 	if (!request->gone)
@@ -236,10 +254,30 @@ struct admin_ask *admin_ask_make(struct request *request)
 	return ask;
 }
 
+/* A member that does not reply holds up no change. */
+static void on_claim_taken(struct cluster_call *call)
+{
+	struct admin_ask *ask = container_of(call, struct admin_ask, claim.call);
+
+	free(call->reply);
+	ask->has_claim = call->result == 0;
+	ask->ask.is_outrun = call->result == -EBUSY;
+	tenancy_ask_start(ask->request->worker->services->tenancy, &ask->ask);
+}
+
 static void start(struct request *request, struct admin_ask *ask)
 {
+	const struct services *services = request->worker->services;
+	const struct slice id = ask->ask.id;
+	struct slice etag = ask->ask.if_match;
+
+	slice_cut(&etag, '"'); /* It may be weak, and `*` names no version. */
 	request_hold(request);
-	tenancy_ask_start(request->worker->services->tenancy, &ask->ask);
+	if (CONFIG(CLUSTER) && services->cluster && etag.size && request->route->method != HTTP_GET)
+		write_claim_take(&ask->claim, services->cluster, request->worker->shard,
+			XXH64(etag.data, etag.size, XXH64(id.size ? id.data : "", id.size, 0)), on_claim_taken);
+	else
+		tenancy_ask_start(services->tenancy, &ask->ask);
 }
 
 static void ask_tenancy(struct request *request, struct slice body)

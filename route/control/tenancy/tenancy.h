@@ -190,6 +190,7 @@ struct tenancy_ask {
 	void *context;
 	struct tenancy_actor actor;
 	struct audit_progress audit;
+	bool is_outrun;             /* Another node is replacing the version that `if_match` names. */
 	bool unsets_person;         /* The patch stands for a DELETE, which also removes unknown settings. */
 	unsigned personal_keys_max; /* for making one: how many that have not expired its person may then hold */
 	/* The answer: JSON (or CSV) from malloc(), the asker's to free; or an error with its code. */

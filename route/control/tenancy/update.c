@@ -435,8 +435,8 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 	if (overlap_ns &&
 		before->meta.previous_until_ns > stored_objects_now_ns(d->tenancy)) /* a key has two secrets at most */
 		return draft_refuse(d, 409, SLICE("overlap_running"), "overlap_seconds",
-			"The secret before the last rotation still works, and another rotation would end it at once. Wait for "
-			"previous_secret_until, set that to null, or rotate without an overlap.");
+			"The secret before the last rotation still works, and another rotation would end it at once. Wait until "
+			"it ends, end it first, or rotate without an overlap.");
 	after = tenant_copy(before, d->tenancy->json);
 	if (!after)
 		return draft_refuse_memory(d);
@@ -461,7 +461,7 @@ static bool is_as_its_asker_saw(struct draft *d)
 	if (!ask->if_match.size || ask->verb == TENANCY_CREATE)
 		return true;
 	tenancy_find_etag(d->tenancy, ask);
-	if (ask->etag[0] ? etag_matches(ask->if_match, ask->etag) : ask->verb != TENANCY_PUT)
+	if (ask->etag[0] ? !ask->is_outrun && etag_matches(ask->if_match, ask->etag) : ask->verb != TENANCY_PUT)
 		return true;
 	return draft_refuse(d, 412, SLICE("precondition_failed"), NULL,
 		"This has changed since you read it, so nothing was written. Read it again, and send its new ETag in If-Match.");

@@ -1,4 +1,4 @@
-// A POST of the admin API that is repeated with its Idempotency-Key creates nothing more, at any node.
+// A POST of the admin API that is repeated with its Idempotency-Key creates nothing more, and a stale write fails, at any node.
 import assert from "node:assert/strict";
 import { admin } from "../support/admin.mjs";
 import { fetchWhole } from "../support/client.mjs";
@@ -48,6 +48,21 @@ const tests = {
     assert.equal((await create(node, "keys", BODIES.keys, "race", secret)).status, 201);
     assert.equal((await create(node, "keys", BODIES.keys, "another")).status, 201);
     assert.equal((await create(node, "keys", BODIES.keys, "x".repeat(256))).status, 400);
+  },
+
+  async "of two writes with one ETag at two nodes, one succeeds"({ nodes }) {
+    const { id } = await api(nodes[0], "POST", "/keys", { name: "raced" });
+    const patch = (node, etag, body) =>
+      fetchWhole(node, `/admin/keys/${id}`, body, { method: "PATCH", key: MASTER_KEY, headers: { "if-match": etag } });
+    for (let round = 1; round <= 10; round++) {
+      const { etag } = (await admin(nodes[0], "GET", `/admin/keys/${id}`)).headers;
+      assert.equal((await patch(nodes[round % 2], etag, { limits: 1 })).status, 400);
+      const both = await Promise.all(nodes.map((node, at) => patch(node, etag, { limits: { rpm: 2 * round + at } })));
+      const statuses = both.map(({ status }) => status);
+      assert.deepEqual(statuses.toSorted(), [200, 412]);
+      for (const node of nodes)
+        assert.equal((await api(node, "GET", `/keys/${id}`)).limits.rpm, 2 * round + statuses.indexOf(200));
+    }
   },
 
   async "a refused request leaves its header free"({ nodes: [node] }) {
