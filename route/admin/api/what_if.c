@@ -115,7 +115,7 @@ static int replay(struct job *job)
 {
 	struct what_if *question = &job->question;
 	const struct settings *running = question->settings;
-	int err;
+	int err = 0;
 
 	question->has_reset = limit_book_has_reset(
 		job->report.request->worker->limits->book, (uint32_t)(question->coverage.since_ns / NS_PER_DAY));
@@ -123,15 +123,14 @@ static int replay(struct job *job)
 		return what_if_run(question, &job->report.json);
 	text_literal(&job->errors, "The configuration cannot be replayed:");
 	question->settings = what_if_parse(job->config, running, complain, &job->errors);
-	if (!question->settings) {
+	if (question->settings && (what_if_print_ignored(running, question->settings, &job->ignored, &job->errors) ||
+					  *question->budget.id))
+		err = what_if_run(question, &job->report.json);
+	else
 		job->report.refusal = (struct api_error){.status = 400,
 			.code = SLICE("invalid_configuration"),
 			.message = text_slice(&job->errors),
 			.whole = true};
-		return 0;
-	}
-	what_if_print_ignored(running, question->settings, &job->ignored);
-	err = what_if_run(question, &job->report.json);
 	settings_free(question->settings);
 	return err;
 }

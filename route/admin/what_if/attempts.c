@@ -266,7 +266,14 @@ static void serve(struct trial *trial)
 	bool noted = INPUTS_FIRST(&trial->call->inputs, INPUT_CHARGE, &charge);
 	bool moved = trial->unanswered || (past->status == 200 && !outcome_same_place(past, outcome));
 	const struct speeds_sums *sums = moved ? speeds_of(&trial->replay->speeds, trial->latest->option) : NULL;
+	const uint64_t window = trial->latest->model->context_window;
 
+	if (moved && !trial->unanswered && window && charge.prompt_tokens > window &&
+		!slice_equal(trial->receipt->model, slice_of_string(trial->latest->model->id))) {
+		outcome->status = 400;
+		outcome->latency_ns = trial->lost_ns;
+		return;
+	}
 	if (trial->unanswered)
 		charge = guess_charge(trial, sums);
 	else if (!noted)

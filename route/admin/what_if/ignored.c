@@ -12,14 +12,15 @@
 
 #include <fnmatch.h>
 
-#define GLOBS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define GLOBS(...) .paths = ((const char *const[]){__VA_ARGS__, NULL})
 
 static const char unread[] = "A replay does not read it.";
 
 /* The first row that matches applies. */
-static const struct {
+static const struct gap {
 	const char *reason;
 	const char *const *paths;
+	bool shows_part;
 } gaps[] = {
 	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "io", "log.*",
 			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
@@ -44,25 +45,28 @@ static const struct {
 	{"Shadow calls stay as they were.",
 		GLOBS("routing.shadow_percent", "routing.trials*", "routing.baseline_model")},
 	{"A hit can become a miss, but a miss never becomes a hit.",
-		GLOBS("*cache.cache_enabled", "*cache.exclude_models")},
+		GLOBS("*cache.cache_enabled", "*cache.exclude_models"), .shows_part = true},
 	{"Hits and misses stay as they were.", GLOBS("*cache.*")},
-	{"A call that was refused before routing stays refused.", GLOBS("keys.endpoints", "*.users.max")},
+	{"A call that was refused before routing stays refused.", GLOBS("keys.endpoints", "*.users.max"),
+		.shows_part = true},
 	{"Tool and HTTP calls stay as they were.",
 		GLOBS("projects.kind", "projects.max_streams", "projects.servers*", "projects.routes*")},
 	{"A replay counts budgets in UTC, and without their model budgets.",
 		GLOBS("*budget.time_zone", "*budget.models*")},
 	{"Runs stop where they did.", GLOBS("keys.runs.*", "teams.people_key.runs.*")},
-	{"A call also keeps the tags that it had.", GLOBS("keys.tags", "teams.tags", "teams.people_key.tags")},
-	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional")},
+	{"A call also keeps the tags that it had.", GLOBS("keys.tags", "teams.tags", "teams.people_key.tags"),
+		.shows_part = true},
+	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional"),
+		.shows_part = true},
 };
 
 /* Returns why the field is not replayed, or NULL if it is. */
-static const char *gap_of(const char *path)
+static const struct gap *gap_of(const char *path)
 {
 	for (size_t i = 0; i < countof(gaps); i++)
 		for (const char *const *glob = gaps[i].paths; *glob; glob++)
 			if (fnmatch(*glob, path, 0) == 0)
-				return gaps[i].reason;
+				return &gaps[i];
 	return NULL;
 }
 
@@ -74,19 +78,35 @@ static void print_item(struct text *json, const char *path, const char *reason)
 	text_char(json, '}');
 }
 
-static void print_field(void *json, const char *path, bool changed, bool has_variable)
+struct listing {
+	struct text *json, *unshown;
+	bool shows_change;
+};
+
+static void print_field(void *context, const char *path, bool changed, bool has_variable)
 {
-	const char *gap = gap_of(path);
+	struct listing *listing = context;
+	const struct gap *gap = gap_of(path);
+	const bool matters = !gap || gap->reason != unread;
 
 	if (changed && gap)
-		print_item(json, path, gap);
-	else if (has_variable && gap != unread)
-		print_item(json, path, "Its variable is not looked up, so it has its default.");
+		print_item(listing->json, path, gap->reason);
+	else if (has_variable && matters)
+		print_item(listing->json, path, "Its variable is not looked up, so it has its default.");
+	if (changed && (!gap || gap->shows_part))
+		listing->shows_change = true;
+	else if (changed && matters)
+		text_append(listing->unshown, "\n", path, ": ", gap->reason);
 }
 
-void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json)
+bool what_if_print_ignored(
+	const struct settings *running, const struct settings *posted, struct text *json, struct text *unshown)
 {
-	settings_compare_fields(running, posted, print_field, json);
+	struct listing listing = {.json = json, .unshown = unshown};
+	const size_t size = unshown->size;
+
+	settings_compare_fields(running, posted, print_field, &listing);
+	return listing.shows_change || unshown->size == size;
 }
 
 struct budget_uses {

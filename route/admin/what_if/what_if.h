@@ -14,7 +14,9 @@ struct settings *what_if_parse(
 
 /* ignored.c: prints the items of `ignored`, at most one per field of the schema. Both settings come from files. */
 enum { WHAT_IF_IGNORED_BYTES = 64 << 10 };
-void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json);
+/* False: a replay would show none of the changes, and `unshown` has got a line for each. */
+bool what_if_print_ignored(
+	const struct settings *running, const struct settings *posted, struct text *json, struct text *unshown);
 
 /* More such items, for what budgets have that a replay leaves out, changed or not. */
 struct tenant_index;

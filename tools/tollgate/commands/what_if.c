@@ -118,6 +118,24 @@ static bool show(const struct client *client)
 	       print_list(client, "models", model_columns) && print_list(client, "differences", difference_columns);
 }
 
+/* A node replays only its own receipts, but counts those of all. */
+static void print_share(struct client *client)
+{
+	char since[CLIENT_TIME_BYTES * 2], until[CLIENT_TIME_BYTES * 2], own[CLIENT_TIME_BYTES],
+		cursor[CLIENT_CURSOR_BYTES] = "";
+	const struct client_filter filters[] = {{"by", "workspace"}, {"since", since}, {"until", until}, {}};
+
+	if (client->json || client_has_text(client, 0, "coverage.whole", "true"))
+		return;
+	client_copy(client, 0, "coverage.since", since, sizeof(since));
+	client_copy(client, 0, "coverage.until", until, sizeof(until));
+	client_copy(client, 0, "coverage.receipts", own, sizeof(own));
+	if (!client_get_page(client, "/admin/spend/breakdown", filters, cursor))
+		return;
+	printf("\nThis covers %s of the cluster's ", own);
+	say(client, 0, "total.requests", " requests.\n");
+}
+
 static bool ask(struct client *client, struct slice config, const char *since, const char *until, unsigned limit)
 {
 	size_t bytes = ESCAPED_BYTES * config.size + FRAME_BYTES;
@@ -163,6 +181,8 @@ static int what_if(const struct arguments *arguments)
 	else
 		status = ask(&client, slice_of(config, size), since, until, limit) && show(&client) ? CLI_DONE
 												    : CLI_FAILED;
+	if (status == CLI_DONE)
+		print_share(&client);
 	free(config);
 	client_close(&client);
 	return status;

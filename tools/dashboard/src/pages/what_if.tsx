@@ -24,7 +24,7 @@ import { type Question, anotherModel, anotherPrice, useAnotherBudget } from "./w
 type Pair<T> = Record<"past" | "what_if", T>;
 type ModelSums = Pair<{ requests: number; spend_usd: Nusd }> & { model: string };
 type Difference = Pair<Outcome> & { request_id: string; timestamp: string };
-type Group = Pair<{ spend_usd: Nusd }> & { receipts: number; different: number };
+type Group = Pair<{ spend_usd: Nusd; served: number }> & { receipts: number; different: number };
 
 interface Outcome {
   status: number;
@@ -107,6 +107,7 @@ function Ignored({ ignored }: Report) {
 
 function Result({ coverage, replayed, repriced, assumed, without_history, models, differences, has_more }: Report) {
   const spend = (side: "past" | "what_if") => replayed[side].spend_usd + repriced[side].spend_usd;
+  const unserved = replayed.past.served - replayed.what_if.served;
   return (
     <>
       <Facts
@@ -114,7 +115,9 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
         of={{
           "It cost": <Money of={spend("past")} />,
           "It would have cost": <Money of={spend("what_if")} />,
-          Difference: <Money of={spend("what_if") - spend("past")} />,
+          [unserved > 0 ? `Difference, with ${count(unserved)} fewer served` : "Difference"]: (
+            <Money of={spend("what_if") - spend("past")} />
+          ),
           "Calls that differ": count(replayed.different + repriced.different),
         }}
       />

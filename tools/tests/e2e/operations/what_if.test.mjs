@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { fetchWhole } from "../support/client.mjs";
 import { clusterSuite } from "../support/cluster_world.mjs";
 import { openDated } from "../support/dated_world.mjs";
 import { MASTER_KEY, PATIENT, chat, eventually, post, raw, run } from "../support/harness.mjs";
@@ -256,7 +257,9 @@ projects: [{ id: p, endpoints: [{ slug: s, model: cheap, input_schema: ${file} }
 
   async "it names the changes that it ignores, and no others"(world) {
     const named = async (...changes) =>
-      (await whatIf(world, { config: edited(world.config, ...changes) })).ignored.map(({ field }) => field);
+      (await whatIf(world, { config: edited(world.config, ["rph: 4", "rph: 3"], ...changes) })).ignored.map(
+        ({ field }) => field,
+      );
     const top = (text) => ["keys:", `${text}\nkeys:`],
       beside = (old, text) => [old, `${old}, ${text}`];
     for (const [field, change] of Object.entries({
@@ -282,14 +285,21 @@ projects: [{ id: p, endpoints: [{ slug: s, model: cheap, input_schema: ${file} }
     }))
       assert.deepEqual(await named(change), [field]);
     assert.deepEqual(
-      await named(
-        TO_CHEAP,
-        ["rph: 4", "rph: 2"],
-        ["keys:", "keys:\n  - { name: first, secret: first }"],
-        [MASTER_KEY, "<secret-0123>"],
-      ),
+      await named(TO_CHEAP, ["keys:", "keys:\n  - { name: first, secret: first }"], [MASTER_KEY, "<secret-0123>"]),
       [],
     );
+  },
+
+  async "a change that a replay cannot show at all is refused, and not answered with no difference"(world) {
+    const config = edited(world.config, ["rules: []", "rules: [], hedge: { enabled: true }"]);
+    const { status, error } = await fetchWhole(world, "/admin/what-if", { config }, { key: MASTER_KEY });
+    assert.deepEqual([status, error.message.split("\n")[1]], [400, "routing.hedge.enabled: No new hedge is sent."]);
+  },
+
+  async "a prompt that the other model's window cannot hold fails there"(world) {
+    const served = async (...more) =>
+      (await whatIf(world, { config: edited(world.config, TO_CHEAP, ...more) })).replayed.what_if.served;
+    assert.ok((await served(["id: cheap", "id: cheap, context_window: 1"])) < (await served()));
   },
 
   async "wrong questions and lesser roles are refused"(world) {
