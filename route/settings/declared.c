@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+constexpr size_t PATH_BYTES = 128;
+
 struct declared declared_make(struct settings_load *load, const char *what, unsigned count_max)
 {
 	return (struct declared){
@@ -30,9 +32,36 @@ const struct named_place *declared_find(const struct declared *names, const char
 	return names->count ? bsearch(name, names->list, names->count, sizeof(names->list[0]), compare_name) : NULL;
 }
 
+/* Adds the way from `at` to `wanted`, with the items of lists by their names. False: it is not below `at`. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a configuration may be */
+static bool find_path(const struct config_node *at, const struct config_node *wanted, struct text *path)
+{
+	const struct text before = *path;
+	unsigned number = 0;
+
+	if (at == wanted)
+		return true;
+	for (const struct config_entry *entry = at->first; entry; entry = entry->next) {
+		const struct config_node *name =
+			config_member(entry->value, "id") ?: config_member(entry->value, "name");
+
+		if (entry->key)
+			text_append(path, before.size ? "." : "", entry->key->text);
+		else if (name)
+			text_append(path, "[", name->text, "]");
+		else
+			text_append(path, "[", ++number, "]");
+		if (find_path(entry->value, wanted, path))
+			return true;
+		*path = before;
+	}
+	return false;
+}
+
 bool declared_refer(struct settings_load *load, const struct declared *names, const char *name,
 	const struct config_node *node, const char *member)
 {
+	LOCAL_TEXT(path, PATH_BYTES);
 	struct nearest nearest;
 	const char *variable;
 	unsigned i;
@@ -51,9 +80,10 @@ bool declared_refer(struct settings_load *load, const struct declared *names, co
 	nearest_begin(&nearest, slice_of_string(name));
 	for (i = 0; i < names->count; i++)
 		nearest_offer(&nearest, names->list[i].name);
-	settings_error(load, node, member, "there is no %s \"%.128s\" (%s%s%s)", names->what, name,
+	find_path(load->root, (member ? config_member(node, member) : nullptr) ?: node, &path);
+	settings_error(load, node, member, "there is no %s \"%.128s\" (%s%s%s), which %.*s names", names->what, name,
 		nearest.best ? "did you mean \"" : "expected one that is declared here",
-		nearest.best ? nearest.best : "", nearest.best ? "\"?" : "");
+		nearest.best ? nearest.best : "", nearest.best ? "\"?" : "", SLICE_ARGUMENTS(text_slice(&path)));
 	return false;
 }
 

@@ -95,12 +95,14 @@ static void copy_fields(const struct schema_field *part, uint32_t fields, const 
 }
 
 /* For a map of `routing`, whose offsets count from the settings. */
-static void copy_members(const char *name, uint32_t fields, uint32_t members, const struct settings *from, struct settings *to)
+static void copy_members(
+	const char *name, uint32_t fields, uint32_t members, const struct settings *from, struct settings *to)
 {
 	const int field = section_field(SECTION_ROUTING, slice_of_string(name));
 
 	if (fields >> field & 1)
-		copy_fields(&section_row(SECTION_ROUTING)->object->fields[field], members, (const char *)from, (char *)to);
+		copy_fields(
+			&section_row(SECTION_ROUTING)->object->fields[field], members, (const char *)from, (char *)to);
 }
 
 void section_copy_undeclared(enum section section, uint32_t fields, const struct settings *from, struct settings *to)

@@ -3,10 +3,15 @@
 #include "core/glob.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/model_index.h"
+#include "route/settings/projects.h"
+#include "route/settings/webhook_rule.h"
+
+#include <stdio.h>
 
 enum { ENTRY_BYTES = 1024, END_BYTES = 48 };
 
-const char *const reference_target_names[] = {"model", "provider", "region", "team", "credential", "workspace", "plan"};
+const char *const reference_target_names[] = {
+	"model", "provider", "region", "team", "credential", "workspace", "plan", "address"};
 
 /* ---- the walk ---- */
 
@@ -64,6 +69,18 @@ static void walk_endpoint(struct referrer *from, const struct endpoint_settings 
 	}
 }
 
+static void walk_upstreams(struct referrer *from, const struct project_settings *project)
+{
+	const struct upstream_settings *upstream;
+
+	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++) {
+		from->reference.label = upstream->name;
+		for (unsigned k = 0; upstream->guarded && k < upstream->url_count; k++)
+			refer(from, project->kind == PROJECT_MCP ? "servers.url" : "routes.upstreams",
+				REFERS_TO_ADDRESS, upstream->urls[k].host);
+	}
+}
+
 void references_of_tenant(enum tenant_kind kind, const void *item, reference_visit *visit, void *context)
 {
 	const struct tenant_shape *shape = &tenant_shapes[kind];
@@ -93,6 +110,8 @@ void references_of_tenant(enum tenant_kind kind, const void *item, reference_vis
 		refer(&from, "provider", REFERS_TO_PROVIDER, ((const struct connection_settings *)item)->provider);
 	for (unsigned i = 0; kind == TENANT_PROJECT && i < project->endpoint_count; i++)
 		walk_endpoint(&from, &project->endpoints[i]);
+	if (kind == TENANT_PROJECT)
+		walk_upstreams(&from, project);
 }
 
 void references_of_issuers(const struct settings *settings, reference_visit *visit, void *context)
@@ -121,6 +140,10 @@ static void walk_sections(const struct settings *settings, reference_visit *visi
 	refer_each(&from, "fallback_chain", REFERS_TO_MODEL, &routing->fallback_chain);
 	refer_each(&from, "allowed_providers", REFERS_TO_PROVIDER, &routing->more.allowed_providers);
 	refer_each(&from, "blocked_providers", REFERS_TO_PROVIDER, &routing->more.blocked_providers);
+	/* Any other rule may give a meaning to a name that no model has. A share needs the model for the rest. */
+	for (unsigned i = 0; i < routing->more.rule_count; i++)
+		if (routing->more.rules[i].has_percent)
+			refer(&from, "rules.when.model", REFERS_TO_MODEL, routing->more.rules[i].model);
 	from.reference.id = "cache";
 	refer(&from, "semantic.embedding_model", REFERS_TO_MODEL, settings->cache.embedding_model);
 }
@@ -179,6 +202,15 @@ static bool has_plan(const struct settings *settings, struct slice name)
 	return false;
 }
 
+static bool may_reach(const struct settings *settings, struct slice host)
+{
+	const bool is_v6 = memchr(host.data, ':', host.size);
+	char url[ENTRY_BYTES];
+
+	snprintf(url, sizeof(url), is_v6 ? "http://[%.*s]/" : "http://%.*s/", SLICE_ARGUMENTS(host));
+	return webhook_url_is_allowed(&settings->private_networks.allow, url);
+}
+
 bool reference_holds(const struct referents *all, const struct reference *reference)
 {
 	switch (reference->target) {
@@ -194,6 +226,8 @@ bool reference_holds(const struct referents *all, const struct reference *refere
 		return has_credential(all->settings, reference->name);
 	case REFERS_TO_WORKSPACE:
 		return tenant_index_item(all->tenants, TENANT_WORKSPACE, reference->name);
+	case REFERS_TO_ADDRESS:
+		return may_reach(all->settings, reference->name);
 	case REFERS_TO_PLAN:
 		break;
 	}

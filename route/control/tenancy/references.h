@@ -15,14 +15,16 @@ enum reference_target {
 	REFERS_TO_TEAM,
 	REFERS_TO_CREDENTIAL, /* The removal of this or a later one is never refused. */
 	REFERS_TO_WORKSPACE,
-	REFERS_TO_PLAN
+	REFERS_TO_PLAN,
+	REFERS_TO_ADDRESS /* a host that needs private_networks.allow if it is private */
 };
 
 extern const char *const reference_target_names[];
 
 struct reference {
 	const char *kind, *id; /* of what refers: a tenant, a section or an issuer */
-	const char *label;     /* a key's or a connection's name, or an endpoint's slug; NULL: none */
+	const char *label;     /* a key's or a connection's name, or an endpoint's slug, or a server's or route's name;
+				  NULL: none */
 	const char *field;
 	enum reference_target target;
 	struct slice name;

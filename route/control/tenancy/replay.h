@@ -1,7 +1,7 @@
 /*
  * Idempotency-Key on a request that creates a tenant. The tenant's row has a digest of that request, so any node knows
- * a repeat for as long as the tenant exists. The digest's first half stands for the admin and the header, and its second
- * half for the body.
+ * a repeat for as long as the tenant exists. The digest's first half stands for the admin and the header, and its
+ * second half for the body.
  */
 #ifndef ROUTE_CONTROL_TENANCY_REPLAY_H
 #define ROUTE_CONTROL_TENANCY_REPLAY_H

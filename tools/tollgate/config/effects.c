@@ -244,23 +244,24 @@ static void warn_of_stopped_keys(const struct review *review, enum tenant_kind k
 struct removal {
 	struct referents before, after;
 	struct reference_list *users;
+	bool of_others; /* It lists the removals that are never refused, in place of those that are. */
 };
 
 static void note_if_stranded(void *context, const struct reference *reference)
 {
 	const struct removal *removal = context;
 
-	if (reference->target < REFERS_TO_CREDENTIAL && !reference_holds(&removal->after, reference) &&
-		reference_holds(&removal->before, reference) &&
+	if ((reference->target >= REFERS_TO_CREDENTIAL) == removal->of_others &&
+		!reference_holds(&removal->after, reference) && reference_holds(&removal->before, reference) &&
 		!reference_lost_by_list(&removal->before, &removal->after, reference))
 		reference_list_add(removal->users, reference);
 }
 
-static struct slice list_stranded(const struct review *review, struct reference_list *users)
+static struct slice list_stranded(const struct review *review, bool of_others, struct reference_list *users)
 {
 	const struct tenancy_version *before = &review->before.version, *after = &review->after.version;
 	struct removal removal = {{before->settings, before->settings->model_index, before->tenants},
-		{after->settings, after->settings->model_index, after->tenants}, users};
+		{after->settings, after->settings->model_index, after->tenants}, users, of_others};
 	const struct trie *keys = &review->stored.of[TENANT_KEY];
 
 	references_walk(&removal.after, SIZE_MAX, note_if_stranded, &removal);
@@ -269,14 +270,29 @@ static struct slice list_stranded(const struct review *review, struct reference_
 	return reference_list_end(users);
 }
 
-static void warn_of_stranded(const struct review *review)
+static void warn_of_stranded(const struct review *review, bool of_others)
 {
 	char memory[CONFIG_COMPLAINT_BYTES - 64];
 	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
-	const struct slice list = list_stranded(review, &users);
+	const struct slice list = list_stranded(review, of_others, &users);
 
 	if (list.size)
-		warn(review, "this removes what is in use, which takes --force: %.*s", SLICE_ARGUMENTS(list));
+		warn(review, "this removes what is in use%s: %.*s",
+			of_others ? ", so calls may fail" : ", which takes --force", SLICE_ARGUMENTS(list));
+}
+
+/* A provider needs no credential, so the file stays valid without its last one. */
+static void warn_of_last_credentials(const struct review *review)
+{
+	const struct settings *before = review->before.version.settings, *after = review->after.version.settings;
+
+	for (unsigned i = 0; i < after->provider_count; i++)
+		for (unsigned k = 0; !after->providers[i].credential_count && k < before->provider_count; k++)
+			if (before->providers[k].credential_count &&
+				strcmp(before->providers[k].name, after->providers[i].name) == 0)
+				warn(review,
+					"the provider %s loses its last credential, so its calls fail unless it needs none",
+					after->providers[i].name);
 }
 
 bool effects_spare_users(const struct in_force_past *past, const struct settings *next, char *why, size_t why_bytes)
@@ -286,7 +302,7 @@ bool effects_spare_users(const struct in_force_past *past, const struct settings
 	struct reference_list users = {.text = text_over(memory, sizeof(memory))};
 	const bool is_known = in_force_make(&review.after, next, &past->stored) &&
 			      in_force_make(&review.before, past->file->settings, &past->stored);
-	const struct slice list = is_known ? list_stranded(&review, &users) : SLICE("");
+	const struct slice list = is_known ? list_stranded(&review, false, &users) : SLICE("");
 
 	in_force_fini(&review.before);
 	in_force_fini(&review.after);
@@ -305,7 +321,9 @@ static void report_difference(struct review *review)
 {
 	if (review->reader.change)
 		tell_changes(review);
-	warn_of_stranded(review);
+	warn_of_stranded(review, false);
+	warn_of_stranded(review, true);
+	warn_of_last_credentials(review);
 	warn_of_stopped_keys(review, TENANT_KEY, "virtual", "a team or a workspace has left the file");
 	warn_of_stopped_keys(review, TENANT_PERSONAL_KEY, "personal",
 		"the issuers' rules no longer accept the claims that were stored with each");

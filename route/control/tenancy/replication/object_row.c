@@ -357,8 +357,8 @@ static void edit_ungranted_weight(struct edit *edit, json_ref before, json_ref a
 
 static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 {
-	const struct slice names[] = {
-		SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"), SLICE("maker"), SLICE("maker_name"), SLICE("request_sha256")};
+	const struct slice names[] = {SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"), SLICE("maker"),
+		SLICE("maker_name"), SLICE("request_sha256")};
 	const struct row_change *change = edit->change;
 	const struct json_parser *json = edit->copy.json;
 	struct object_field *field;

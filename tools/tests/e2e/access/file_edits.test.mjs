@@ -148,7 +148,10 @@ const cases = {
       await api(world, "PATCH", "/routing", stored);
       await applies(apply({ routing: { hedge: { enabled: true }, retries: { pause_ms: null, budget_percent: 7 } } }));
       const { hedge, retries } = await api(world, "GET", "/routing");
-      assert.deepEqual({ ...hedge, ...retries }, { enabled: true, after_percentile: 70, max_attempts: 5, pause_ms: 500, budget_percent: 7 });
+      assert.deepEqual(
+        { ...hedge, ...retries },
+        { enabled: true, after_percentile: 70, max_attempts: 5, pause_ms: 500, budget_percent: 7 },
+      );
     },
   ],
 

@@ -1,7 +1,9 @@
 // Nothing that is in use is removed unasked, whoever uses it, and the status names what is dead.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { admin } from "../support/admin.mjs";
 import { ask, must, outcome, tokenOf } from "../support/bounds_world.mjs";
+import { basicsOf } from "../support/gateway.mjs";
 import { MASTER_KEY, run } from "../support/harness.mjs";
 import { openProjects } from "../support/http_project.mjs";
 
@@ -167,6 +169,45 @@ const tests = {
     await world.restart();
     assert.equal((await dead(world))[0].missing, "goes/two");
     await must(admin(world, "DELETE", "/admin/projects/p"));
+  },
+
+  async "each user in the file is named, by the API, by the command and by a reload"(world) {
+    const share = (from, to) => ({ rules: [{ when: { model: from, percent: 10 }, use: { model: to } }] });
+    for (const [sections, user] of [
+      [{ routing: share("kept", "lost") }, "routing.rules[1].use.model"],
+      [{ routing: share("lost", "kept") }, "rules.when.model"],
+      [{ routing: { default_model: "lost" } }, "routing.default_model"],
+      [{ routing: { fallback_chain: ["kept", "lost"] } }, "routing.fallback_chain[2]"],
+      [{ routing: { allowed_providers: ["goes"] } }, "routing.allowed_providers[1]"],
+      [{ cache: { semantic: { embedding_model: "lost" } } }, "cache.semantic.embedding_model"],
+    ]) {
+      const rest = { routing: {}, cache: {}, ...sections };
+      await must(change(world, { ...whole(world), ...rest }));
+      const before = fs.readFileSync(world.file, "utf8"),
+        local = `${world.folder}/local.yaml`;
+      const { document } = await must(admin(world, "GET", "/admin/config"));
+      const next = JSON.stringify({ ...document, ...basicsOf(world), keys: [], ...without(world) });
+      const told = [(await change(world, without(world))).json.error?.message];
+      fs.writeFileSync(local, next);
+      told.push((await tollgate(world, `reload --file ${local}`)).stderr);
+      fs.writeFileSync(world.file, next);
+      told.push((await admin(world, "POST", "/admin/reload")).json.error?.message);
+      fs.writeFileSync(world.file, before);
+      for (const message of told) assert.ok(message?.includes(user), `${user}: ${message}`);
+    }
+    await must(change(world, { routing: {}, cache: {} }));
+  },
+
+  async "removing a provider's last credential, or a private network in use, is announced"(world) {
+    await must(change(world, { ...whole(world), private_networks: { allow: ["127.0.0.1"] } }));
+    const servers = [{ name: "wiki", url: `${world.a.url}/path-with-a-token` }];
+    await must(admin(world, "POST", "/admin/projects", { id: "tools", kind: "mcp", servers }));
+    const providers = [provider(world, "stays"), provider(world, "goes", { credentials: [] })];
+    const warnings = (await must(change(world, { providers, private_networks: {} }))).warnings.join("\n");
+    assert.match(warnings, /the provider goes loses its last credential/);
+    assert.match(warnings, /the project tools \(wiki\) has the address 127.0.0.1 in servers.url$/m);
+    assert.partialDeepStrictEqual(await dead(world), [{ id: "tools", target: "address" }]);
+    await must(admin(world, "DELETE", "/admin/projects/tools"));
   },
 
   async "a team that a sign-in rule names is deleted only by force"(world) {
