@@ -138,7 +138,7 @@ static struct api_error judge(struct decision *decision, const struct recommenda
 	if (found->status == RECOMMENDATION_APPLIED && found->patch[0] && !found->change.settings[0])
 		return api_error_of(409, SLICE("cannot_undo"),
 			SLICE("This recommendation was applied without a record of "
-			      "the old value. Put it back by hand, and undo with manual=true."),
+			      "the old value. Put it back by hand, and have the decision forgotten."),
 			SLICE_NONE);
 	decision->changes = decision->undoing ? found->change.undo[0]
 					      : found->change.settings[0] && !change_holds(&found->change, snapshot);

@@ -17,7 +17,7 @@ extern const char *const change_target_names[TARGETS]; /* in the file, and after
 
 /* Follows the path of a setting, in the refusal of an undo. */
 #define CHANGE_SINCE_APPLIED                                                                                           \
-	" has been changed since the recommendation was applied, so nothing was undone. To leave it as it is, undo with manual=true."
+	" has been changed since the recommendation was applied, so nothing was undone. To leave it as it is, have the decision forgotten."
 
 struct change {
 	enum change_target target;

@@ -1,11 +1,30 @@
 // What a form says of its draft: that it is an earlier one, and where somebody else has changed the same field.
+import { useState } from "preact/hooks";
 import type { Conflict, Draft } from "../lib/drafts";
 import { mergedText } from "../lib/fields";
 import { Notice } from "./layout";
 
 const QUOTED_CHARACTERS_MAX = 300;
 
-function Question({ of, draft }: { of: Conflict; draft: Draft }) {
+/** The lines that only one of the texts has, with their numbers. */
+function Changed({ from, to }: { from: string; to: string }) {
+  const only = (text: string, other: string, sign: string, tone: string) => {
+    const others = other.split("\n");
+    return text.split("\n").flatMap((line, at) => {
+      const twin = others.indexOf(line);
+      if (twin >= 0) others.splice(twin, 1);
+      return twin >= 0 ? [] : <span class={tone}>{`${sign}${at + 1}: ${line}\n`}</span>;
+    });
+  };
+  return (
+    <pre class="diff" tabIndex={0}>
+      {only(from, to, "-", "bad")}
+      {only(to, from, "+", "good")}
+    </pre>
+  );
+}
+
+function Question({ of, onAnswer }: { of: Conflict; onAnswer: (text: string) => void }) {
   const { field, began, mine, theirs } = of;
   const isQuoted = field.kind !== "rows" && theirs.length <= QUOTED_CHARACTERS_MAX;
   const answers = { "Keep both": mergedText(field, began, mine, theirs), "Keep mine": mine, "Take theirs": theirs };
@@ -15,11 +34,12 @@ function Question({ of, draft }: { of: Conflict; draft: Draft }) {
         Somebody else has changed <b>{field.label}</b> too.{" "}
         {isQuoted && (theirs ? ["It is now ", <q class="typed">{theirs}</q>] : "It is now empty.")}
       </p>
+      {!isQuoted && field.kind !== "rows" && <Changed from={began} to={theirs} />}
       <div class="row">
         {Object.entries(answers).map(
           ([label, text]) =>
             text !== undefined && (
-              <button type="button" onClick={() => draft.settle(of, text)}>
+              <button type="button" onClick={() => onAnswer(text)}>
                 {label}
               </button>
             ),
@@ -29,13 +49,27 @@ function Question({ of, draft }: { of: Conflict; draft: Draft }) {
   );
 }
 
-export const Conflicts = ({ draft }: { draft: Draft }) => (
-  <>
-    {draft.conflicts.map((each) => (
-      <Question key={each.field.path} of={each} draft={draft} />
-    ))}
-  </>
-);
+/** Texts are never merged, since a line means something else in another place. Who gives theirs up can redo it. */
+export function Conflicts({ draft }: { draft: Draft }) {
+  const [givenUp, setGivenUp] = useState<Conflict>();
+  const answer = (conflict: Conflict) => (text: string) => {
+    if (conflict.field.kind === "prose" && text === conflict.theirs) setGivenUp(conflict);
+    draft.settle(conflict, text);
+  };
+  return (
+    <>
+      {draft.conflicts.map((each) => (
+        <Question key={each.field.path} of={each} onAnswer={answer(each)} />
+      ))}
+      {givenUp && givenUp.field.path in draft.edits && (
+        <Notice>
+          <p>This was your change. Make it again in the new text.</p>
+          <Changed from={givenUp.began} to={givenUp.mine} />
+        </Notice>
+      )}
+    </>
+  );
+}
 
 export const Resumed = ({ draft }: { draft: Draft }) =>
   draft.isResumed ? (

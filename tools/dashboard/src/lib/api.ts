@@ -134,11 +134,19 @@ function report(done: string, answer: Caveats) {
   for (const line of warnings) warn(line.replace(/^.*?: warning: /, ""));
 }
 
-async function write<T>(method: string, path: string, options: Options) {
+/** The Idempotency-Key of each creation whose response was lost, so that a second press makes nothing more. */
+const unanswered = new Map<string, string>();
+
+async function write<T>(method: string, path: string, { body, headers }: Options) {
+  const request = method === "POST" && /^\/admin\/\w+$/.test(path) ? path + printJson(body ?? null) : "";
+  const once = unanswered.get(request) ?? crypto.getRandomValues(new Uint32Array(4)).join("-");
+  unanswered.delete(request);
   changesInFlight.value++;
   try {
-    return await ask<T>(method, path, options);
+    return await ask<T>(method, path, { body, headers: { ...headers, ...(request && { "idempotency-key": once }) } });
   } catch (error) {
+    if (request && !(error instanceof ApiError && error.status >= 400 && error.status < 500))
+      unanswered.set(request, once);
     throw isStale(error) ? stale() : error;
   } finally {
     changesInFlight.value--;
@@ -156,7 +164,8 @@ export async function change<T>(done: string, method: string, path: string, body
   const answer = await write<T & Caveats>(method, path, { body, headers }).catch(async (error: ApiError) => {
     const items = usersIn(error);
     if (!items) throw error;
-    const text = "This removes what is still in use, so calls that need it would fail.";
+    const stops = path.startsWith("/admin/teams/") ? " The team's keys would stop working." : "";
+    const text = `This removes what is still in use, so calls that need it would fail.${stops}`;
     await objectTo({ title: "It is in use", text, items, overrule: "Remove anyway" });
     return write<T & Caveats>(method, withQuery(path, { force: "true" }), { body, headers });
   });

@@ -2,7 +2,6 @@
 import { ApiError } from "./api";
 import { iso } from "./format";
 import { type JsonObject, getPath, parseJson, printJson, withPath } from "./json";
-import { merged } from "./merge";
 import { type Nusd, decimalUsd, parseUsd } from "./money";
 import { fromClock, toClock, zoned } from "./zone";
 
@@ -142,7 +141,8 @@ const KINDS = {
   bytes: kind<number>(showBytes, readBytes),
   usd: kind<Nusd>(
     decimalUsd,
-    (text) => parseUsd(text.trim()) ?? expected("an amount such as 12.50, with at most 9 decimals"),
+    (text) =>
+      parseUsd(text.trim().replace(/^\$\s*/, "")) ?? expected("an amount such as 12.50, with at most 9 decimals"),
   ),
   time: kind<string>(
     (time) => iso(toClock(Date.parse(time))).slice(0, 16),
@@ -165,14 +165,24 @@ export function withText(edits: Edits, { path, clears }: Field, text: string, be
 export const holdsSecret = ({ kind, fields = [] }: Field): boolean =>
   kind === "secret" || kind === "headers" || fields.some(holdsSecret);
 
-/** The text with both people's changes, if the field is a list or has lines. */
+/** Both people's additions and removals, if the field is a list in which they cannot contradict each other. */
 export function mergedText({ kind = "text" }: Field, ...texts: [began: string, mine: string, theirs: string]) {
-  const by = (split: (text: string) => string[]) => merged(split(texts[0]), split(texts[1]), split(texts[2]));
-  if (kind === "rows") return `[${by((text) => parseRows(text).map((row) => printJson(row))).join()}]`;
-  if (kind === "prose") return by((text) => text.split("\n")).join("\n");
-  if (["list", "set", "tags"].includes(kind)) return [...new Set(by(splitList))].join(", ");
-  if (!["lines", "order", "headers"].includes(kind)) return undefined;
-  return [...new Set(by((text) => text.split("\n").filter(Boolean)))].join("\n");
+  const hasLines = ["lines", "order", "headers"].includes(kind);
+  if (!hasLines && !["list", "set", "tags"].includes(kind)) return undefined;
+  const [began = [], mine = [], theirs = []] = texts.map((text) =>
+    hasLines ? text.split("\n").filter(Boolean) : splitList(text),
+  );
+  const kept = theirs.filter((item) => mine.includes(item) || !began.includes(item));
+  const both = [...new Set([...kept, ...mine.filter((item) => !began.includes(item))])];
+  const names = both.map((item) =>
+    kind === "headers" || kind === "tags" ? item.split(/[:=]/)[0]?.trim().toLowerCase() : item,
+  );
+  const reorders =
+    kind === "order" &&
+    mine
+      .filter((item) => began.includes(item))
+      .some((item, at) => item !== mine[at] || item !== began.filter((each) => mine.includes(each))[at]);
+  return reorders || new Set(names).size < both.length ? undefined : both.join(hasLines ? "\n" : ", ");
 }
 
 /** An emptied field is null, which restores the default. An emptied set is an empty list. */

@@ -246,7 +246,12 @@ export const useIds = (path: string) => useList<{ id: string }>(path).rows.map((
 /** A model that lists no capabilities counts as a chat model. */
 export const chatModelIds = (models: { id: string; capabilities?: string[] }[]) =>
   models.filter(({ capabilities }) => !capabilities?.length || capabilities.includes("chat")).map(({ id }) => id);
-export const useChatModels = () => ["auto", ...chatModelIds(useList<Model>("/admin/models").rows)];
+export function useChatModels() {
+  const { rows } = useList<Model>("/admin/models");
+  // Forms start with the first, and `auto` passes over a wildcard's model whose quality is unknown.
+  const serves = !rows.length || rows.some((model) => model.quality_known || !model.from_wildcard);
+  return serves ? ["auto", ...chatModelIds(rows)] : [...chatModelIds(rows), "auto"];
+}
 
 export function useWorkspaceField(): Field {
   const field: Field = { path: "workspace", label: "Workspace", choices: useIds("/admin/workspaces") };

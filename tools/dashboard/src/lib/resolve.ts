@@ -115,6 +115,11 @@ function exactly(found: Found[], text: string) {
 export async function resolve(filter: string, typed: string): Promise<Query> {
   const kind = KINDS[filter];
   const text = kind ? unwrapped(typed) : typed.trim();
+  if (/^min_/.test(filter) && text) {
+    const [, number] = /^\$?\s*(\d+(?:\.\d{1,9})?)\s*(?:ms|usd)?$/i.exec(text) ?? [];
+    if (!number) throw new Error("Type a number.");
+    return { [filter]: filter.endsWith("_ms") ? String(Math.ceil(Number(number))) : number };
+  }
   if (filter === "search" && /^(req_\w+)?$/.test(text)) return { id: text };
   if (!kind || !text || isId(text)) return { ...kind?.clears, [filter === "search" ? "key" : filter]: text };
   const { searches = [], lookups = [], noun, otherwise = String } = kind;

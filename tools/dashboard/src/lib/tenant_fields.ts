@@ -13,7 +13,17 @@ export const SCOPES = [
 
 const BOUNDS = [...headed("Budget", BUDGET_FIELDS), ...headed("Rate limits", LIMIT_FIELDS)];
 
-export const choicesOf = (objects: Stored[]) => objects.map((each): Choice => [each.id, titleOf(each)]);
+/** Those with the same name are told apart by their ids. */
+export function choicesOf(objects: Stored[]) {
+  const titles = objects.map(titleOf);
+  const isShared = (title: string) => titles.indexOf(title) !== titles.lastIndexOf(title);
+  const placeOf = (each: Stored) =>
+    [getPath(each, "workspace") as string | undefined, each.id].filter(Boolean).join("/");
+  return objects.map((each): Choice => [
+    each.id,
+    titleOf(each) + (isShared(titleOf(each)) ? ` (${placeOf(each)})` : ""),
+  ]);
+}
 
 /** The workspace that a new object gets unless another is chosen. A bound admin may not have `default`. */
 export const usualWorkspace = ({ workspace, workspaces }: Tenants) =>

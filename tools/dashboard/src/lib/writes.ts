@@ -45,6 +45,12 @@ export function ifUnchanged<Patch>(seen: unknown, now: unknown, patch: Patch) {
   return patch;
 }
 
+/** The same for a write that replaces the members that the patch has, each as a whole. */
+export function ifMembersUnchanged<Patch extends object>(seen: unknown, now: unknown, patch: Patch) {
+  ifUnchanged(seen, now, Object.fromEntries(Object.keys(patch).map((name) => [name, null])));
+  return patch;
+}
+
 /** Deletes the object, unless it is no longer the one that the page shows as `seen`. */
 export const remove = (done: string, path: string, seen?: object) =>
   rewrite(done, path, (now) => void ifUnchanged(seen, now, seen ?? {}), { method: "DELETE" });

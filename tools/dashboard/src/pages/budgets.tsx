@@ -8,7 +8,7 @@ import { Declared, Edit, boundsColumn } from "../components/objects";
 import { REFUSED_SHOWN, RaiseRefuser, Reason, RefusedPeople } from "../components/refusal";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Badge } from "../components/values";
-import { change, download } from "../lib/api";
+import { ApiError, change, download } from "../lib/api";
 import { type Budget, budgetId, share, useAllBudgets } from "../lib/budgets";
 import type { Field } from "../lib/fields";
 import { type Refusal, useRefusals } from "../lib/refusals";
@@ -57,6 +57,15 @@ function usualMonthly(budgets: Budget[]) {
   return [...byZone.values()].sort((a, b) => b.length - a.length)[0]?.[0];
 }
 
+/** Takes "2026-12" and "Dec 2026". */
+function monthOf(typed: string) {
+  const [, name = "", year] = /^([a-z]{3})[a-z.]*\s+(\d{4})$/i.exec(typed) ?? [];
+  const number = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ").indexOf(name.toLowerCase()) + 1;
+  if (number) return `${year}-${String(number).padStart(2, "0")}`;
+  if (/^\d{4}-(0[1-9]|1[0-2])$/.test(typed)) return typed;
+  throw new ApiError("Month: expected one such as 2026-01 or Jan 2026", 0, "month");
+}
+
 function Statement({ budgets }: { budgets: Budget[] }) {
   const usual = usualMonthly(budgets);
   const now = new Date();
@@ -70,7 +79,8 @@ function Statement({ budgets }: { budgets: Budget[] }) {
       object={{ month, time_zone: usual?.time_zone === "UTC" ? undefined : usual?.time_zone, by: "team" }}
       submit="Export CSV"
       onSubmit={(values) => {
-        const { month, time_zone, by, tag } = values as { month: string; time_zone?: string; by: string; tag?: string };
+        const { time_zone, by, tag } = values as { time_zone?: string; by: string; tag?: string };
+        const month = monthOf(values.month as string);
         const query = {
           month,
           time_zone: time_zone || null,

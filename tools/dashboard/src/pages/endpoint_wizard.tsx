@@ -17,7 +17,7 @@ import {
 } from "../lib/objects";
 import { rulesField } from "../lib/policies";
 import { may } from "../lib/session";
-import { ifUnchanged, rewrite } from "../lib/writes";
+import { ifMembersUnchanged, rewrite } from "../lib/writes";
 
 export interface Endpoint extends Bounded {
   slug: string;
@@ -134,10 +134,11 @@ export function Wizard({
   onDone: () => void;
 }) {
   const [at, setAt] = useState(0);
-  const all = steps(useChatModels(), useFailoverChoices(), !endpoint);
+  const models = useChatModels();
+  const all = steps(models, useFailoverChoices(), !endpoint);
   const { about, fields = [] } = all[at] ?? {};
   const isLast = at === all.length - 1;
-  const base = endpoint ?? { streaming_enabled: true };
+  const base = endpoint ?? { streaming_enabled: true, model: models[0] };
 
   const draft = useDraft(
     "endpoint",
@@ -156,7 +157,7 @@ export function Wizard({
     const names = { slug: undefined, object: undefined, project: undefined };
     const over = (object: object) => ({ ...applyEdits(draft.fields, edits, object), ...names });
     function changed(now: Endpoint) {
-      ifUnchanged(endpoint, now, applyEdits(draft.fields, edits));
+      ifMembersUnchanged(endpoint, now, applyEdits(draft.fields, edits));
       return over(now);
     }
     if (endpoint) return rewrite(done, path, changed, { method: "PUT" });

@@ -28,7 +28,8 @@ function subjectOf(each: Deployment) {
   if (!isOut(each)) return `${providerOf(each)} is failing`;
   const credential = `The credential ${nameOf(credentialOf(each))} of ${providerOf(each)}`;
   if (each.rejected) return `${credential} is rejected`;
-  return each.state === "no_credential" ? `${credential} is unavailable` : `${providerOf(each)} is down`;
+  if (each.state === "no_credential") return `${credential} is unavailable`;
+  return `${providerOf(each)} ${each.breaker === "open" || each.recent.failed ? "is down" : "was down at its last call"}`;
 }
 
 function Outage({ subject, rows }: { subject: string; rows: Deployment[] }) {

@@ -93,13 +93,14 @@ function ReplyView({ reply }: { reply: Reply }) {
 }
 
 interface CallProps {
+  name?: string; // of what is called, so that each has its own draft
   project: Project;
   fields: Field[];
   object: object;
   request: (values: JsonObject) => Request;
 }
 
-function Call({ project, fields, object, request }: CallProps) {
+function Call({ project, name, fields, object, request }: CallProps) {
   const [reply, setReply] = useState<Reply>();
   const [command, setCommand] = useState("");
   const closing = useRef(new AbortController());
@@ -118,7 +119,14 @@ function Call({ project, fields, object, request }: CallProps) {
   return (
     <>
       <ClientKey workspace={project.workspace} />
-      <Form trial fields={fields} object={object} submit={canCall() ? "Send" : "Show as curl"} onSubmit={send} />
+      <Form
+        trial
+        name={name}
+        fields={fields}
+        object={object}
+        submit={canCall() ? "Send" : "Show as curl"}
+        onSubmit={send}
+      />
       {reply && <ReplyView reply={reply} />}
       {command && <Code text={command} />}
     </>
@@ -153,6 +161,7 @@ function ToolCall({ project, tools }: { project: Project; tools: Tool[] }) {
       <Input field={{ label: "Tool", kind: "select", choices, hint, wide: true }} text={tool.name} onText={setName} />
       <Call
         key={tool.name}
+        name={tool.name}
         project={project}
         fields={[{ path: "values", label: "Arguments", kind: "json" }]}
         object={{ values: exampleArguments(tool) }}

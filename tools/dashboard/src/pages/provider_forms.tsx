@@ -14,6 +14,7 @@ import {
   changesOf,
   providerPath,
   pruned,
+  fallbackUsers,
   removeProvider,
   requirePassed,
   setOrRemove,
@@ -314,6 +315,7 @@ export function ProviderActions({
 }) {
   const { name } = provider;
   const own = models.flatMap(({ id, providers }) => (providers.every((each) => each === name) ? id : []));
+  const users = fallbackUsers(models, own);
   return (
     <>
       <Opener label="Credentials" title={`Credentials of ${name}`}>
@@ -346,6 +348,12 @@ export function ProviderActions({
               The configuration's history can undo this.{own.length > 0 && " These models go with it:"}
               <Items of={own} />
             </div>
+            {users.length > 0 && (
+              <div>
+                These lose a fallback, and fail while their own deployments are down or paused:
+                <Items of={users} />
+              </div>
+            )}
             <Affected filter={{ provider: name }} by="key" then="team" />
           </div>
         </FormOpener>

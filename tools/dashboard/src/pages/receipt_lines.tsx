@@ -73,15 +73,18 @@ interface Span extends Partial<Attempt> {
 /** The attempts of a receipt without their starts lie end to end. One that was outrun ran beside the next. */
 function attemptsOf(receipt: Receipt): Span[] {
   const { fallback, execution, routing, cache, status, error } = receipt;
+  // A stopped stream has no winner, and is not among the failed attempts either.
+  const isLast = ({ provider, start_ms }: Attempt) =>
+    provider === execution.provider && start_ms === execution.start_ms;
   const answered = callsModel(receipt)
-    ? routing.winner
+    ? (routing.winner ?? (execution.provider && !fallback.attempts.some(isLast)))
     : execution.provider && (!error || error.code === "upstream_status" || !fallback.attempts.length);
   const before = (index: number) =>
     sum(fallback.attempts.slice(0, index), (each) => (each.error === "outrun" ? 0 : each.latency_ms));
   const spans = fallback.attempts.map((each, index): Span => ({ ...each, start_ms: each.start_ms ?? before(index) }));
   if (answered && ["miss", "bypass"].includes(cache.status ?? "bypass")) {
     const start_ms = Math.min(execution.start_ms ?? before(spans.length), execution.latency_ms);
-    const served = callsModel(receipt) || !error;
+    const served = callsModel(receipt) ? !!routing.winner : !error;
     spans.push({ ...execution, status, start_ms, latency_ms: execution.latency_ms - start_ms, served });
   }
   return spans.sort((a, b) => a.start_ms - b.start_ms);

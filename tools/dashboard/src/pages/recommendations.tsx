@@ -101,7 +101,12 @@ function Decide(props: { id: string; verb: string; label: string; done: string; 
         <Dialog title={`${label} failed`} onClose={() => setSeen(task.error)}>
           <Failure error={task.error} />
           {conflicts && instead && (
-            <Form submit={instead} onSubmit={() => change(done, "POST", pathOf(id, `${verb}?manual=true`))} />
+            <Form
+              submit={instead}
+              onSubmit={() =>
+                change(verb === "undo" ? "Forgot the decision" : done, "POST", pathOf(id, `${verb}?manual=true`))
+              }
+            />
           )}
         </Dialog>
       )}

@@ -141,6 +141,38 @@ const tests = {
     await tab.sees("Deleted growing");
   },
 
+  async "two tabs: a header that the other has added to a server is not lost"(tab, world) {
+    const server = { name: "docs", url: world.mock.base };
+    await admin(world, "POST", "projects", { id: "headed", kind: "mcp", servers: [server] });
+    tab.expectFailure("(409|412)");
+    await tab.open("mcp");
+    await tab.click("Edit", tab.card("headed"));
+    await admin(world, "PATCH", "projects/headed", {
+      servers: [{ ...server, headers: { Authorization: "Bearer a" } }],
+    });
+    await tab.submit({ Headers: "X-Region: eu" }, "Save");
+    await tab.click("Keep both");
+    await tab.click("Save");
+    const [{ headers }] = (await admin(world, "GET", "projects/headed")).servers;
+    assert.deepEqual(Object.keys(headers), ["Authorization", "X-Region"]);
+  },
+
+  async "a second press after a lost response makes no second key"(tab, world) {
+    await tab.open("keys");
+    tab.expectFailure("(ERR_FAILED|409)");
+    const lose = async (route) => {
+      await route.fetch();
+      await route.abort();
+    };
+    await tab.click("New key");
+    await tab.page.route("**/admin/keys", lose, { times: 1 });
+    await tab.submit({ Name: "pressed-twice" }, "Create");
+    await tab.sees("The gateway does not answer");
+    await tab.click("Create");
+    await tab.sees("has already made the key");
+    assert.equal((await admin(world, "GET", "keys?search=pressed-twice")).data.length, 1);
+  },
+
   async "two tabs: a typed rule is laid over the new configuration"(tab, world) {
     const other = await twoTabs(tab, world, "routing"),
       card = (each) => each.card("Circuit breaker and rules");
@@ -168,7 +200,7 @@ const tests = {
     assert.deepEqual(data.find(({ id }) => id === "south/down").fallback, ["north/small", "south/medium"]);
   },
 
-  async "two tabs: the configuration's draft outlasts a reload, and is joined with the other's change"(tab, world) {
+  async "two tabs: the configuration's draft outlasts a reload, and is redone beside the other's change"(tab, world) {
     const other = await twoTabs(tab, world, "configuration"),
       text = await tab.field(YAML).inputValue();
     const aliased = (id, alias, from = text) => from.replace(`{ id: ${id},`, `$& aliases: [${alias}],`);
@@ -176,8 +208,16 @@ const tests = {
     await tab.reload();
     await other.submit({ [YAML]: aliased("north/large", "theirs") }, "Check and review");
     await other.click("Apply");
-    for (const button of ["Check and review", "Apply", "Keep both", "Check and review", "Apply"])
-      await tab.click(button);
+    for (const button of ["Check and review", "Apply"]) await tab.click(button);
+    await tab.sees("aliases: [theirs]");
+    assert.equal(await tab.page.getByRole("button", { name: "Keep both" }).count(), 0);
+    await tab.click("Take theirs");
+    assert.match(await tab.page.locator(".notice .diff").textContent(), /^\+\d+: .*aliases: \[mine\]/m);
+    await tab.submit(
+      { [YAML]: aliased("north/small", "mine", await tab.field(YAML).inputValue()) },
+      "Check and review",
+    );
+    await tab.click("Apply");
     assert.equal(
       (await admin(world, "GET", "config")).text,
       aliased("north/small", "mine", aliased("north/large", "theirs")),
