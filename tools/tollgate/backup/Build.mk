@@ -1,1 +1,1 @@
-tollgate-y += backup.o config_copy.o files.o restore.o verify.o
+tollgate-y += backup.o config_copy.o files.o restore.o revocations.o verify.o

@@ -19,6 +19,7 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { CHECKPOINT_TIMEOUT_S = 600 };
@@ -175,6 +176,18 @@ static int add_configuration(struct backup *backup)
 	return CLI_DONE;
 }
 
+/* A restore looks there for later revocations. */
+static int note_source(const struct backup *backup)
+{
+	char path[PATH_MAX];
+	int file = realpath(backup->data_dir, path) ? files_create(backup->draft, BACKUP_SOURCE) : -errno;
+	int rc = file < 0 ? file : dprintf(file, "%s", path) < 0 || fsync(file) < 0 ? -errno : 0;
+
+	close_descriptor(&file);
+	return rc < 0 ? command_error(backup->arguments, "cannot write " BACKUP_SOURCE ": %s", strerror(-rc))
+		      : CLI_DONE;
+}
+
 static int copy(struct backup *backup)
 {
 	int rc = files_each(backup->databases, add_if_database, backup);
@@ -185,6 +198,8 @@ static int copy(struct backup *backup)
 		return command_error(backup->arguments, "cannot read %s: %s", backup->data_dir, strerror(-rc));
 	if (rc == CLI_DONE)
 		rc = add_configuration(backup);
+	if (rc == CLI_DONE)
+		rc = note_source(backup);
 	if (rc == CLI_DONE)
 		rc = add_file(backup, backup->data, "lock");
 	return rc == CLI_DONE && !backup->lock ? ask(backup, MESSAGE_OK) : rc;

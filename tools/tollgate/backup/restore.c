@@ -7,6 +7,7 @@
 #include "store/replica.h"
 #include "tools/tollgate/backup/config_copy.h"
 #include "tools/tollgate/backup/files.h"
+#include "tools/tollgate/backup/revocations.h"
 #include "tools/tollgate/backup/verify.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/client/channel.h"
@@ -166,6 +167,18 @@ static int mark_as_restored(const struct restore *restore)
 	return rc;
 }
 
+static int keep_revocations(const struct restore *restore)
+{
+	char draft[PATH_MAX + sizeof(draft_name)];
+
+	if (argument(restore->arguments, "undo-revocations")) {
+		puts(REVOCATIONS_UNDONE);
+		return CLI_DONE;
+	}
+	snprintf(draft, sizeof(draft), "%s/%s", restore->data_dir, draft_name);
+	return revocations_keep(restore->arguments, restore->backup, draft);
+}
+
 static int publish(struct restore *restore)
 {
 	int rc = mark_as_restored(restore);
@@ -175,9 +188,6 @@ static int publish(struct restore *restore)
 	if (rc < 0)
 		return command_error(restore->arguments, "%s is incomplete: %s", restore->data_dir, strerror(-rc));
 	files_remove_tree(restore->target, finished_name); /* leftovers are harmless */
-	puts("Keys and admin tokens that were revoked since this backup work again, and so do people who were offboarded, "
-	     "also by SCIM. Unless other nodes of a cluster have those changes, repeat them before clients reach this "
-	     "store.");
 	config_copy_tell(restore->target, restore->data_dir);
 	printf("%s: restored from %s%s%s; verified\n", restore->data_dir, restore->arguments->operand,
 		restore->name.text[0] ? "/" : "", restore->name.text);
@@ -198,6 +208,8 @@ static int run_restore(const struct arguments *arguments)
 	if (status == CLI_DONE)
 		status = backup_verify_store(arguments, restore.data_dir, draft_name);
 	if (status == CLI_DONE)
+		status = keep_revocations(&restore);
+	if (status == CLI_DONE)
 		status = publish(&restore);
 	if (restore.draft >= 0)
 		empty_draft(&restore); /* frees the space; the next restore retries if this fails */
@@ -210,14 +222,24 @@ static int run_restore(const struct arguments *arguments)
 	return status;
 }
 
+static const struct command_option options[] = {
+	DATA_DIR_OPTIONS,
+	{"replaces", "DIR",
+		.help = "the old data directory (default: the backup's source, and that of this folder's gateway)"},
+	{"undo-revocations", .help = "keep nothing that is later than the backup", .excludes = "replaces"},
+	{0},
+};
+
 const struct command command_restore = {
 	.name = "restore",
 	.summary = "make a new data directory from a backup",
-	.description = "Copies a backup into a data directory that is new or empty, and verifies it. It never replaces "
-		       "a store, so a gateway may go on running on its own.\n"
-		       "DIR is one backup, or a folder of them, of which the newest is taken.",
+	.description =
+		"Copies a backup into a data directory that is new or empty, and verifies it. It never replaces "
+		"a store, so a gateway may go on running on its own.\n"
+		"It keeps the later revocations, rotations and blocks of the old data directory, and lists them.\n"
+		"DIR is one backup, or a folder of them, of which the newest is taken.",
 	.examples = "tollgate restore /var/backups/tollgate -d /var/lib/tollgate-restored",
 	.operand = "DIR",
-	.options = data_dir_options,
+	.options = options,
 	.run = run_restore,
 };

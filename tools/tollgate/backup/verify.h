@@ -8,6 +8,7 @@
 #include "tools/tollgate/cli/command.h"
 
 #define BACKUP_SUMS "SHA256SUMS"
+#define BACKUP_SOURCE "source" /* has the path of the data_dir; it is not listed, since no store has it */
 
 struct backup_name {
 	char text[sizeof("20260131T235959.999Z")]; /* empty: none */

@@ -5,12 +5,7 @@
 
 #include <stdio.h>
 
-const struct command_option data_dir_options[] = {
-	{"data-dir", "DIR", "the data directory (default: that of this folder's gateway)", .letter = 'd',
-		.excludes = "config"},
-	{"config", "FILE", "take data_dir from this configuration", .letter = 'c'},
-	{0},
-};
+const struct command_option data_dir_options[] = {DATA_DIR_OPTIONS, {0}};
 
 int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX])
 {

@@ -6,6 +6,11 @@
 
 #include <limits.h>
 
+#define DATA_DIR_OPTIONS                                                                                               \
+	{"data-dir", "DIR", "the data directory (default: that of this folder's gateway)", .letter = 'd',              \
+		.excludes = "config"},                                                                                 \
+		{"config", "FILE", "take data_dir from this configuration", .letter = 'c'}
+
 extern const struct command_option data_dir_options[];
 
 /* Returns CLI_DONE, or another status after a line on stderr. */

@@ -68,7 +68,7 @@ export const suites = [
       assert.equal(next.newBytes, next.bytes);
       const { code, stdout } = await world.command("restore", next.folder, "-d", fresh);
       assert.equal(code, 0);
-      assert.match(stdout, /revoked since this backup work again.*SCIM/);
+      assert.match(stdout, /has no further revocation/);
 
       tables(fresh).forEach(damage);
       await expectFailure(world, ["backup", `${world.folder}/other`, "-d", fresh], /does not pass the checks/);
