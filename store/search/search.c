@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	SEGMENTS_A_SLICE = 32, /* some 0.1 ms each; other queries have their turn between slices */
@@ -247,7 +248,7 @@ static int visit_next(struct search *search, const struct collector *collector, 
 	if (rc < 0)
 		return rc;
 	if (segment.last_block < search->block)
-		return visit_blocks(search, collector, segment.last_block);
+		return visit_blocks(search, collector, MAX(segment.last_block, search->floor));
 	rc = segment.last_block == search->block ? visit(search, collector, &segment, true) : 0;
 	kv_walk_previous(walk);
 	return rc == -ENOENT ? visit_blocks(search, collector, segment.first_block - 1) : rc;
@@ -264,11 +265,11 @@ static int run_slice(struct search *search, const struct collector *collector)
 	if (!walk)
 		return -EIO;
 	segment_seek_back(walk, search->block);
-	for (unsigned i = 0; rc == 0 && search->block && i < SEGMENTS_A_SLICE; i++)
+	for (unsigned i = 0; rc == 0 && search->block > search->floor && i < SEGMENTS_A_SLICE; i++)
 		rc = visit_next(search, search->expired.counts_receipts ? &expired_counter : collector, walk);
 	kv_walk_close(walk);
 	if (rc == 0)
-		rc = search->block ? -EAGAIN : expired_end_walk(search);
+		rc = search->block > search->floor ? -EAGAIN : expired_end_walk(search);
 	return rc < 0 ? rc : collector->print(search);
 }
 

@@ -15,6 +15,7 @@ struct search {
 	void *state;                  /* the collector's, zeroed at first */
 	struct receipt_filter filter; /* the collector may narrow it */
 	uint64_t block;               /* the newest block still to be searched; 0 if none */
+	uint64_t floor;               /* the search ends above this block, but a stored segment may reach below */
 	struct segment segment;
 	uint8_t matches[SEGMENT_ROWS_MAX]; /* 0 or 1 for each of its rows */
 	struct expired expired;

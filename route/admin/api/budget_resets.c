@@ -485,8 +485,8 @@ static void start_for_user(struct reset *reset)
 		return;
 	reset->owner = (struct budget_owner){
 		BUDGET_USER, reset->id, NULL, workspace->id, workspace->users.budget.time_zone, NULL};
-	reset->user = (struct limit_user_opening){
-		.binding = {worker->limits->book, worker->services->store, workspace, .name = reset->id},
+	reset->user = (struct limit_user_opening){.binding = {worker->limits->book, worker->services->store, workspace,
+							  .name = reset->id, .settings = request->settings},
 		.shard = worker->shard,
 		.binding_thread = worker->services->tenancy_thread,
 		.done = on_user_opened,

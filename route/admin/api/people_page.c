@@ -254,7 +254,8 @@ static struct user_standing bound_standing_of(const struct view *view, const cha
 	if (is_of_teams(view->page))
 		return (struct user_standing){0};
 	return limit_user_bound_standing(worker->limits->book, worker->services->store,
-		(struct user_bound){view->workspace->id, view->id_string, match}, window, span_of(view, window));
+		(struct user_bound){view->page->request->settings, view->workspace->id, view->id_string, match}, window,
+		span_of(view, window));
 }
 
 /* The members of a row of GET /admin/budgets. `bound` is NULL for their budget of all models. */

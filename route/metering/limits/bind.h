@@ -5,6 +5,7 @@
 #include "core/tally.h"
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/book.h"
+#include "route/metering/limits/bound_spend.h"
 #include "route/metering/limits/budget_states.h"
 #include "route/metering/limits/history.h"
 #include "route/metering/limits/user_spend.h"
@@ -71,6 +72,7 @@ struct limit_book {
 	_Atomic(struct limit_entry *) balances;
 	struct trie entries;
 	struct budget_states states;
+	struct bound_sums bound_sums;
 	struct {
 		struct list entries;
 		unsigned count;
@@ -97,6 +99,7 @@ struct limit_binding {
 	const struct key_settings *key;             /* without an id: any key of the workspace or team */
 	const struct workspace_settings *workspace; /* NULL: it is gone */
 	const struct team_settings *team;           /* NULL: none */
+	bool user_has_called;                       /* the user who is bound, in this process */
 };
 
 static inline struct limit_binding limit_binding_of(const struct limit_binder *binder)
@@ -158,7 +161,11 @@ bool limit_has_unmarked_spend(const struct limit_binding *binding, const struct 
 
 /* bind_models.c: gives each bound by model a meter, in the list of the parent's. False: memory is out. */
 bool limit_bind_models(const struct limit_binding *binding, const struct budget_scope *parent);
+/* The same for a bound that only counts, since no setting of the parent has it. NULL: memory is out. */
+struct budget_meter *limit_bind_counting(
+	const struct limit_binding *binding, const struct budget_scope *parent, const char *match);
 struct budget_meter *limit_find_bound(const struct budget_meter *parent, const char *match); /* NULL: it has none */
+bool limit_has_counting_bounds(const struct budget_scope *parent);
 /* The id of a bound's entry. `scope` is the id of the key, team or workspace, or the user's name. */
 const char *limit_bound_id(
 	char memory[static NAME_BYTES_MAX], enum budget_place place, const char *scope, const char *match);

@@ -95,8 +95,6 @@ static int64_t tag_budget_spend_nusd(
 static int64_t days_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, uint32_t from_day, uint32_t day)
 {
-	if (entry->budget->match)
-		return account_spend_nusd(b, entry->hash, from_day, day);
 	if (entry->budget_place == BUDGET_TAG)
 		return tag_budget_spend_nusd(b, entry, from_day, day);
 	return scope_spend_nusd(b, entry->budget_place, entry->budget->id, from_day, day);
@@ -106,8 +104,14 @@ int64_t limit_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
 {
 	uint32_t start = budget_span_at(budget_calendar_of(entry->budget), window, moment).start;
-	int64_t nusd = days_spend_nusd(b, entry, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment));
+	int64_t nusd;
 
+	if (entry->budget->match) {
+		const struct bound_name bound = bound_name_of(entry);
+
+		return limit_bound_spend_nusd(b, &bound, start, budget_utc_day(moment));
+	}
+	nusd = days_spend_nusd(b, entry, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment));
 	return nusd - spend_before_nusd(b, entry->hash, start);
 }
 
@@ -115,10 +119,10 @@ int64_t limit_unmarked_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
 {
 	uint32_t start = budget_span_at(budget_calendar_of(entry->budget), window, moment).start;
-	uint32_t from_day = start / BUDGET_QUARTERS_A_DAY, day = budget_utc_day(moment);
-	int64_t nusd = days_spend_nusd(b, entry, from_day, day); /* first, since both sums only grow */
+	uint32_t day = budget_utc_day(moment);
+	int64_t nusd = limit_spend_nusd(b, entry, window, moment); /* first, since both sums only grow */
 
-	return nusd - account_spend_nusd(b, entry->hash, from_day, day);
+	return nusd - limit_marked_nusd(b, entry->hash, start, day);
 }
 
 bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_entry *entry, enum budget_place place,
@@ -178,10 +182,12 @@ static void keep_late(const struct limit_binding *b, struct budget_meter *meter)
 		budget_keep_late(meter, kept, moment);
 }
 
-/* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
+/* Calls of this process or of a retired one may be under way. A user has their meter before their first call, but not each of their bounds by model. */
 static bool may_miss_calls(const struct limit_binding *b, enum budget_place place)
 {
-	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
+	if (place == BUDGET_USER)
+		return b->store && b->user_has_called;
+	return b->store && (b->book->shards[0] || store_oldest_start_ns(b->store));
 }
 
 /* No call knows the meter yet, so its accounts and the marked receipts stand still. */
@@ -258,7 +264,7 @@ bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, 
 {
 	bool is_new = !entry->budget, is_user = scope->place == BUDGET_USER;
 	/* Clients name users, so a user takes room on disk only under a budget. */
-	bool is_kept = !is_user || budget_has_amount(scope->limits_nusd) || user_has_leftover(b->book, entry->hash);
+	bool is_kept = !is_user || match || budget_has_amount(scope->limits_nusd) || user_has_leftover(b->book, entry->hash);
 
 	entry->budget_place = scope->place;
 	if (is_new && !make_budget(b, entry, calendar, match, is_kept))
@@ -310,7 +316,7 @@ bool limit_bind_budget(
 	calendar = bind_calendar(b, entry, place, budget->time_zone);
 	if (!calendar || !limit_bind_meter(b, entry, scope, calendar, NULL) || !limit_bind_models(b, scope))
 		return false;
-	subject->bounds_models |= scope->settings != NULL;
+	subject->bounds_models |= scope->meter->bounds != NULL;
 	subject->budget_count++;
 	return true;
 }

@@ -60,6 +60,9 @@ static void follow_clock(struct limit_book *book, const struct settings *setting
 /* Returns a total in the store that grows whenever the budget's spend does. */
 static int64_t total_nusd_of(const struct store *store, const struct limit_entry *entry)
 {
+	if (entry->budget_place == BUDGET_USER && entry->budget->match)
+		return store_total_nusd(
+			store, COUNTER_USER, slice_of_string(limit_entry_workspace(entry)), bound_name_of(entry).scope);
 	if (entry->budget_place == BUDGET_KEY && !entry->budget->match)
 		return store_total_nusd(store, COUNTER_KEY, slice_of_string(entry->budget->id), SLICE(""));
 	return store_total_nusd(store, COUNTER_WORKSPACE, slice_of_string(limit_entry_workspace(entry)), SLICE(""));
@@ -118,8 +121,12 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, st
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		raised |= recount_window(b, entry, window, moment);
 	b->key = NULL;
-	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace)
-		limit_notify_spend(b, meter, entry->budget_place, moment);
+	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace) {
+		if (entry->budget_place == BUDGET_USER && meter->match) /* its limits vary by call */
+			limit_report_spend(b, meter, USER_WINDOWS);
+		else
+			limit_notify_spend(b, meter, entry->budget_place, moment);
+	}
 	return budget_meter_reserved(meter) == 0;
 }
 
@@ -160,4 +167,5 @@ void limit_recount(const struct limit_binder *binder, struct shard *thread)
 	follow_clock(binder->book, binder->settings, binder->store);
 	if (binder->book->recounts.count)
 		recount_some(binder);
+	bound_sums_free_if_idle(&binder->book->bound_sums, binder->book->recounts.time.now_ns);
 }

@@ -88,8 +88,7 @@ static bool bind_users(const struct limit_binding *b, struct group *group)
 	if (!bind_zone_of_users(b, group))
 		return false;
 	if (CONFIG(CLUSTER) && b->book->cluster)
-		return limit_notify_workspace(b) &&
-		       user_reports_watch_default(b, user_windows_of_budget(&b->workspace->users.budget));
+		return limit_notify_workspace(b) && user_reports_watch_default(b, &b->workspace->users.budget, false);
 	return user_leftovers_bind(b);
 }
 
@@ -132,7 +131,7 @@ bool limit_bind_team(const struct limit_binder *binder, const struct team_settin
 		return limit_unbind_team(binder->table, team);
 	b.workspace = workspace->workspace;
 	if (CONFIG(CLUSTER) && b.book->cluster && person_budget_is_given(&team->users.budget) &&
-		!user_reports_watch_default(&b, USER_VARIES | user_windows_of_budget(&team->users.budget)))
+		!user_reports_watch_default(&b, &team->users.budget, true))
 		return false;
 	group = calloc(1, sizeof(*group));
 	if (!group)

@@ -164,13 +164,45 @@ static bool fit_bounds(const struct limit_book *book, const struct limit_entry *
 
 /* ---- meters ---- */
 
+/*
+ * Gives the user a meter for each of these matches. A node that gets only a front end's calls for them would else not
+ * tell the cluster of that spend. They take no more than half of the room, which is for the bounds that limit a call.
+ */
+static bool bind_watched_bounds(
+	const struct limit_binding *b, struct limit_entry *all, const struct limit_entry *user, const char *owner)
+{
+	const struct trie *matches = &b->book->user_spend.matches;
+	const struct budget_scope parent = {.meter = user->budget, .place = BUDGET_USER, .name = limit_entry_id(user)};
+	char memory[NAME_BYTES_MAX];
+	const struct slice prefix = user_match_name(memory, b->workspace->id, owner, "");
+	unsigned left = MODEL_BUDGETS_MAX;
+
+	for (const struct trie_entry *at = trie_after(matches, prefix);
+		left && at && slice_starts_with(at->name, prefix); at = trie_after(matches, at->name), left--) {
+		char match[NAME_BYTES_MAX] = "";
+		struct budget_meter *meter;
+
+		memcpy(match, at->name.data + prefix.size, at->name.size - prefix.size);
+		if (limit_find_bound(user->budget, match) ||
+			!fit_bounds(b->book, all, all->user_count + all->bound_count))
+			continue;
+		all->bound_count++;
+		b->book->places.taken++;
+		meter = limit_bind_counting(b, &parent, match);
+		if (!meter || !limit_report_spend(b, meter, (unsigned)(uintptr_t)at->value))
+			return false;
+	}
+	return true;
+}
+
 /* Finds or creates a user's entry, and binds its rate limits and budget. NULL: out of memory. */
-static struct limit_entry *bind_meters(const struct limit_user_binding *binding, const struct limit_entry *all)
+static struct limit_entry *bind_meters(const struct limit_user_binding *binding, struct limit_entry *all)
 {
 	const char *workspace = binding->workspace->id;
 	const struct key_settings anybody = {.workspace = binding->workspace->id};
 	struct limit_subject unused = {0};
 	struct limit_binding b = {.book = binding->book,
+		.settings = binding->settings,
 		.store = binding->store,
 		.subject = &unused,
 		.key = &anybody,
@@ -184,7 +216,14 @@ static struct limit_entry *bind_meters(const struct limit_user_binding *binding,
 		user->user.all = all;
 	if (CONFIG(CLUSTER) && b.book->cluster)
 		user->user.watched |= (uint8_t)user_own_windows(b.book, workspace, binding->name);
-	return limit_bind_budget(&b, BUDGET_USER, binding->name, &binding->terms.budget) ? user : NULL;
+	b.user_has_called =
+		user->user.stage != LIMIT_USER_METERED || (user->budget && binding->workspace->users.from_body);
+	if (!limit_bind_budget(&b, BUDGET_USER, binding->name, &binding->terms.budget))
+		return NULL;
+	if (!CONFIG(CLUSTER) || !b.book->cluster || !b.store)
+		return user;
+	return bind_watched_bounds(&b, all, user, binding->name) && bind_watched_bounds(&b, all, user, "") ? user
+													   : NULL;
 }
 
 /* Notes the team of a user's first call. If memory runs out, the team is not known. */
@@ -356,7 +395,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 	own.scopes[0] = (struct limit_scope){&user->meter, terms->limits, LIMIT_USER};
 	own.budget_count = 1;
 	own.budgets[0] = limit_user_scope(user, budget);
-	own.bounds_models = own.budgets[0].settings != NULL;
+	own.bounds_models = user->budget->bounds != NULL;
 	own.has_budget = terms->budget_source != SOURCE_NONE;
 	own.unbounded_reserve_nusd = budget->unbounded_reserve_nusd;
 	own.per_request_nusd = budget->per_request_nusd;
@@ -364,7 +403,8 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 	own.reserve_output_tokens = budget->reserve_output_tokens;
 	if (own.has_budget)
 		limit_note_reserve(&own, BUDGET_USER, budget);
-	if (watched & USER_VARIES && watched & USER_WINDOWS & ~user_windows_of(budget->nusd))
+	if (watched & USER_VARIES && (watched & USER_WINDOWS & ~user_windows_of(budget->nusd) ||
+					     (own.bounds_models && limit_has_counting_bounds(&own.budgets[0]))))
 		subject->unclaimed_user = user;
 	subject->joined = true;
 	limit_subject_add(subject, &own);
@@ -433,12 +473,12 @@ struct user_standing limit_user_bound_standing(struct limit_book *book, const st
 	struct user_bound bound, enum budget_window window, struct budget_span span)
 {
 	const struct limit_entry *user = limit_user_find(book, bound.workspace, bound.user);
-	const struct limit_binding b = {.book = book, .store = store};
+	const struct limit_binding b = {.book = book, .settings = bound.settings, .store = store};
+	struct bound_name name = {BUDGET_USER, bound.workspace, slice_of_string(bound.user), bound.match, 0};
 	char id[NAME_BYTES_MAX];
-	uint64_t hash;
 
-	if (!hash_user(bound.workspace, limit_bound_id(id, BUDGET_USER, bound.user, bound.match), &hash))
+	if (!hash_user(bound.workspace, limit_bound_id(id, BUDGET_USER, bound.user, bound.match), &name.account))
 		return (struct user_standing){0};
-	return standing_of(book, user ? limit_find_bound(user->budget, bound.match) : NULL, hash, window, span,
-		store ? limit_marked_nusd(&b, hash, span.start, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) : 0);
+	return standing_of(book, user ? limit_find_bound(user->budget, bound.match) : NULL, name.account, window, span,
+		store ? limit_bound_spend_nusd(&b, &name, span.start, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) : 0);
 }

@@ -32,9 +32,10 @@ struct limit_user_binding {
 	const struct store *store; /* the source of what was used before; may be NULL */
 	const struct workspace_settings *workspace;
 	const char *name;
-	const struct key_settings *key; /* of the request; NULL: the user makes none, and takes no place */
-	bool is_person;                 /* an issuer names the user */
-	struct person_terms terms;      /* with its models listed */
+	const struct key_settings *key;  /* of the request; NULL: the user makes none, and takes no place */
+	bool is_person;                  /* an issuer names the user */
+	struct person_terms terms;       /* with its models listed */
+	const struct settings *settings; /* needed with a store */
 	/* Out. */
 	int result; /* 0; -EDQUOT: too many; -ENOMEM */
 	struct limit_entry *user;
@@ -84,6 +85,7 @@ struct user_standing limit_user_standing(struct limit_book *book, const char *wo
 
 /* The same for one of their bounds by model. It reads this node's receipts from `store`, which may be NULL. */
 struct user_bound {
+	const struct settings *settings;
 	const char *workspace, *user, *match;
 };
 struct user_standing limit_user_bound_standing(struct limit_book *book, const struct store *store,

@@ -63,37 +63,6 @@ static bool notify_user(const struct limit_binding *b, const struct limit_entry 
 }
 
 /*
- * Starts reporting the spend of the workspace's users to the cluster. `bits` has the windows that a default budget
- * limits, and USER_VARIES if that default is a team's. Users are bound only once, so a change of a default is reported
- * from here. Returns false if memory is out.
- */
-bool user_reports_watch_default(const struct limit_binding *b, unsigned bits)
-{
-	char memory[NAME_BYTES_MAX];
-	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
-	struct limit_entry *all = bits ? limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "") : NULL;
-	const struct trie_entry *at;
-	unsigned new_bits;
-
-	if (bits && !all)
-		return false;
-	new_bits = all ? bits & ~(unsigned)atomic_fetch_or(&all->user.watched, (uint8_t)bits) : 0;
-	if (new_bits)
-		b->book->user_spend.sweep.is_due = true;
-	else if (bits & USER_VARIES)
-		return true;
-	at = trie_after(&b->book->entries, prefix);
-	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
-		const struct limit_entry *user = at->value;
-
-		if (user->budget && !user->budget->match &&
-			(!notify_user(b, user) || !report_bounds(b, user, new_bits)))
-			return false;
-	}
-	return true;
-}
-
-/*
  * Makes a user's meters, which tells the cluster of their spend. A user for whom there is no room is reported with
  * their next call here. False: out of memory.
  */
@@ -104,10 +73,68 @@ static bool bind_and_notify(const struct limit_binding *b, const char *name)
 		.store = b->store,
 		.workspace = b->workspace,
 		.name = name,
+		.settings = b->settings,
 		.terms = {.budget = users->budget, .limits = users->limits}};
 
 	limit_user_bind(&binding);
 	return binding.result != -ENOMEM;
+}
+
+struct slice user_match_name(char *memory, const char *workspace, const char *user, const char *match)
+{
+	return person_name(memory, workspace, user, match);
+}
+
+/* Returns whether the budget has a match that was not watched for `user` yet, or -ENOMEM. */
+static int watch_matches(const struct limit_binding *b, const char *user, const struct budget_settings *budget)
+{
+	struct trie *matches = &b->book->user_spend.matches;
+	char memory[NAME_BYTES_MAX];
+	bool has_new = false;
+
+	for (unsigned i = 0; i < budget->model_count; i++) {
+		const struct slice name = user_match_name(memory, b->workspace->id, user, budget->models[i].match);
+		const uintptr_t bits = (uintptr_t)trie_get(matches, name);
+
+		has_new |= !bits;
+		if (!trie_put(matches, name, (void *)(bits | user_windows_of(budget->models[i].nusd)), NULL))
+			return -ENOMEM;
+	}
+	return has_new;
+}
+
+/*
+ * Starts reporting the spend of the workspace's users to the cluster. `budget` is a default for them, which
+ * `varies` if it is a team's. Users are bound only once, so a change of a default is reported from here.
+ * Returns false if memory is out.
+ */
+bool user_reports_watch_default(const struct limit_binding *b, const struct budget_settings *budget, bool varies)
+{
+	const unsigned bits = user_windows_of_budget(budget) | (varies ? USER_VARIES : 0);
+	const int has_new_match = watch_matches(b, "", budget);
+	char memory[NAME_BYTES_MAX];
+	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
+	struct limit_entry *all = bits ? limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "") : NULL;
+	const struct trie_entry *at;
+	unsigned new_bits;
+
+	if ((bits && !all) || has_new_match < 0)
+		return false;
+	new_bits = all ? bits & ~(unsigned)atomic_fetch_or(&all->user.watched, (uint8_t)bits) : 0;
+	if (new_bits || has_new_match)
+		b->book->user_spend.sweep.is_due = true;
+	else if (bits & USER_VARIES)
+		return true;
+	at = trie_after(&b->book->entries, prefix);
+	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
+		const struct limit_entry *user = at->value;
+
+		if (user->budget && !user->budget->match &&
+			(!notify_user(b, user) || !report_bounds(b, user, new_bits) ||
+				(has_new_match && !bind_and_notify(b, limit_entry_id(user)))))
+			return false;
+	}
+	return true;
 }
 
 static bool has_spent(const struct limit_binding *b, const char *name)
@@ -131,12 +158,14 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 	char memory[NAME_BYTES_MAX];
 	struct slice name = person_name(memory, person->workspace, person->user, person->team);
 	const struct limit_entry *user;
+	int has_new_match;
 
 	if (!is_set || !person_budget_is_given(&person->budget))
 		return trie_remove(&spend->people, name);
-	if (!b.workspace || bits == (uintptr_t)trie_get(&spend->people, name))
+	has_new_match = b.workspace ? watch_matches(&b, person->user, &person->budget) : 0;
+	if (!b.workspace || (!has_new_match && bits == (uintptr_t)trie_get(&spend->people, name)))
 		return true;
-	if (!trie_put(&spend->people, name, (void *)(uintptr_t)bits, NULL))
+	if (has_new_match < 0 || !trie_put(&spend->people, name, (void *)(uintptr_t)bits, NULL))
 		return false;
 	user = limit_user_find(b.book, person->workspace, person->user);
 	if (user)
@@ -173,8 +202,8 @@ static void report_due(const struct limit_binder *binder)
 
 		spend->reporting = user->user.next_due;
 		user->user.is_due = false;
-		if (b.workspace)
-			limit_report_spend(&b, user->budget, limit_user_watched(user) & USER_WINDOWS);
+		if (b.workspace && limit_report_spend(&b, user->budget, limit_user_watched(user) & USER_WINDOWS))
+			report_bounds(&b, user, limit_user_watched(user));
 	}
 }
 

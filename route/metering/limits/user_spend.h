@@ -4,7 +4,7 @@
  * A cluster learns of a node's spend through the calls that claim rights in a window. But a user's budget depends on
  * the call's team and time, so a window may be limited for one call and not for another. A node therefore *watches*
  * every window that some budget of the user has had, and reports the spend that no claim has covered. Users who have no
- * meter yet get one from a sweep over the store's counters.
+ * meter yet get one from a sweep over the store's counters. Likewise it watches every `match` of a bound by model.
  *
  * A crash may leave a slot of reservations for a user who has no receipt, and so no known name. Such a *leftover* gets
  * a meter without a name, which the user adopts with their next call.
@@ -43,6 +43,8 @@ struct user_leftover {
 struct user_spend {
 	struct trie leftovers; /* by name */
 	struct trie people; /* by workspace, user and team: the bits of a person's own budget, in place of a pointer */
+	struct trie
+		matches; /* by user_match_name(): the windows that such bounds have limited, in place of a pointer */
 	_Atomic(struct limit_entry *) due;
 	struct limit_entry *reporting; /* taken from `due` */
 	struct {
@@ -85,7 +87,9 @@ struct budget_meter *user_leftover_take(struct limit_book *book, uint64_t name);
 
 /* user_reports.c: only in a cluster. */
 unsigned user_own_windows(const struct limit_book *book, const char *workspace, const char *name);
-bool user_reports_watch_default(const struct limit_binding *binding, unsigned bits);
+/* `user` is empty for a default of the workspace or of one of its teams. `memory` has NAME_BYTES_MAX. */
+struct slice user_match_name(char *memory, const char *workspace, const char *user, const char *match);
+bool user_reports_watch_default(const struct limit_binding *binding, const struct budget_settings *budget, bool varies);
 bool user_reports_watch_person(const struct limit_binder *binder, const struct person_settings *person, bool is_set);
 void user_reports_note_spend(struct limit_book *book, struct limit_entry *user); /* any thread */
 void user_reports_tick(const struct limit_binder *binder, struct shard *thread);

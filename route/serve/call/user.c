@@ -46,6 +46,7 @@ static struct limit_user_binding binding_of(const struct call *call, const struc
 	const struct request *request = call->request;
 
 	return (struct limit_user_binding){.book = request->worker->limits->book,
+		.settings = request->settings,
 		.store = store,
 		.workspace = request->workspace,
 		.name = call->user->name,

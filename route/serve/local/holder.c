@@ -418,6 +418,7 @@ static void open_meter(struct request *request, struct limit_user_opening *openi
 						       .name = request->person->user,
 						       .key = request->key,
 						       .is_person = true,
+						       .settings = request->settings,
 						       .terms = opening->binding.terms},
 		.shard = worker->shard,
 		.binding_thread = worker->services->tenancy_thread,
