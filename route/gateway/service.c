@@ -7,6 +7,7 @@
 #include "route/gateway/metrics.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/unserved.h"
+#include "route/admin/api/report_filter.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/admin/openapi/openapi.h"
 #include "route/providers/dialects/scim.h"
@@ -252,6 +253,8 @@ static void handle(struct request *request)
 		request_refuse(request, &refusal);
 		return;
 	}
+	if (request->route->bounds == BOUNDS_CALLS)
+		report_filter_review(request);
 	if (CONFIG(CLUSTER) && !request->route->begin && request->worker->services->cluster && fanout_takes(request))
 		return;
 	request->route->handle(request);

@@ -7,6 +7,7 @@
 
 #include "core/clock.h"
 #include "core/glob.h"
+#include "core/text.h"
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/model_list.h"
@@ -18,6 +19,8 @@ enum {
 	OWN_NAMES_MAX = 8, /* of a model: its id, its public name, pr/slug, two plain names, and three without a tag */
 	MATCHED_BYTES_MAX = 256,
 };
+
+#define MILLION_SUFFIX "[1m]" /* Claude Code's mark for a context of a million tokens */
 
 struct entry {
 	struct slice name; /* NULL data: empty */
@@ -258,7 +261,7 @@ const struct model_settings *model_index_find_exactly(const struct model_index *
 /* An unknown name is looked up again without the suffix [1m], for which no beta header is added. */
 const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
 {
-	const struct slice suffix = SLICE("[1m]"); /* Claude Code's mark for a context of a million tokens */
+	const struct slice suffix = SLICE(MILLION_SUFFIX);
 	const struct model_settings *model = find_exactly(index, name);
 
 	if (!model && slice_ends_with(name, suffix)) {
@@ -284,6 +287,13 @@ struct slice model_index_id(const struct model_index *index, struct slice name)
 	const struct model_settings *model = model_index_find(index, name);
 
 	return model ? slice_of_string(model->id) : name;
+}
+
+void model_index_print_names(const struct model_index *index, const struct model_settings *model, struct text *names)
+{
+	for (const struct entry *entry = index->slots; entry <= index->slots + index->slot_mask; entry++)
+		if (entry->model == model)
+			text_append(names, entry->name, SLICE("\0"), entry->name, SLICE(MILLION_SUFFIX "\0"));
 }
 
 const struct settings *model_index_settings(const struct model_index *index)

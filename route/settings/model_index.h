@@ -29,6 +29,10 @@ struct slice model_index_id(const struct model_index *index, struct slice name);
  */
 bool model_index_means(const struct model_index *index, const char *written, struct slice asked);
 
+/* Appends each name by which a request gets the model, with a NUL behind it. A pattern is no name. */
+struct text;
+void model_index_print_names(const struct model_index *index, const struct model_settings *model, struct text *names);
+
 /* The part of a name after its last "/". */
 static inline const char *model_name_unprefixed(const char *name)
 {

@@ -66,7 +66,7 @@ static enum match match_summary(const struct receipt_filter *filter, const struc
 	for (enum dimension d = 0; d < FILTER_DIMENSIONS; d++) {
 		if (filter->equals[d].data && !summaries_have(d))
 			is_certain = false;
-		else if (filter->equals[d].data && !dimension_selects(d, summary->values[d], filter->equals[d]))
+		else if (filter->equals[d].data && !filter_selects(filter, d, summary->values[d]))
 			return MATCHES_NONE;
 	}
 	return is_certain ? MATCHES_ALL : MATCHES_SOME;

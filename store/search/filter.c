@@ -66,10 +66,14 @@ static void add_guardrail(const struct receipt *receipt, struct text *text)
 	}
 }
 
-bool dimension_selects(enum dimension dimension, struct slice value, struct slice wanted)
+bool filter_selects(const struct receipt_filter *filter, enum dimension dimension, struct slice value)
 {
+	const struct slice wanted = filter->equals[dimension];
 	struct slice rest = value;
 
+	for (struct slice others = filter_other_values(filter, dimension); others.size;)
+		if (slice_equal(slice_cut(&others, '\0'), value))
+			return true;
 	if (dimension == DIMENSION_CREDENTIAL && rest.size) {
 		slice_cut(&rest, '/');
 		if (slice_equal(rest, wanted))
@@ -127,13 +131,13 @@ struct slice dimension_value(
 	return derived_value(receipt, dimension, text_over(memory, DIMENSION_VALUE_BYTES));
 }
 
-static bool has_value(const struct receipt *receipt, enum dimension dimension, struct slice wanted)
+static bool has_value(const struct receipt *receipt, enum dimension dimension, const struct receipt_filter *filter)
 {
-	unsigned count = dimension == DIMENSION_TAG && wanted.size ? receipt->tag_count : 1;
+	unsigned count = dimension == DIMENSION_TAG && filter->equals[dimension].size ? receipt->tag_count : 1;
 	char memory[DIMENSION_VALUE_BYTES];
 
 	for (unsigned i = 0; i < count; i++)
-		if (dimension_selects(dimension, dimension_value(receipt, dimension + i, memory), wanted))
+		if (filter_selects(filter, dimension, dimension_value(receipt, dimension + i, memory)))
 			return true;
 	return false;
 }
@@ -147,7 +151,7 @@ bool filter_matches(const struct receipt_filter *filter, const struct receipt *r
 	if (filter->external_id.data && !slice_equal(filter->external_id, receipt->external_id))
 		return false;
 	for (enum dimension d = 0; d < FILTER_DIMENSIONS; d++)
-		if (filter->equals[d].data && !has_value(receipt, d, filter->equals[d]))
+		if (filter->equals[d].data && !has_value(receipt, d, filter))
 			return false;
 	return receipt->latency_ns / NS_PER_MS >= filter->min_latency_ms &&
 	       (uint64_t)receipt_total_nusd(receipt) >= filter->min_cost_nusd;

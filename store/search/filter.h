@@ -42,7 +42,8 @@ extern const char *const dimension_names[DIMENSION_NONE + 1]; /* the last is NUL
 struct receipt_filter {                         /* zeroed: every receipt */
 	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any value; empty: receipts without a value */
 	struct slice external_id;               /* likewise; it is no dimension, since each call may have its own */
-	uint64_t since_ns, until_ns;            /* wall time; until_ns is excluded, and 0 means no end */
+	struct slice other_models, other_requested_models; /* further values that match, each with a NUL behind it */
+	uint64_t since_ns, until_ns;                       /* wall time; until_ns is excluded, and 0 means no end */
 	uint64_t min_latency_ms, min_cost_nusd;
 	const struct bounds *bounds;
 };
@@ -55,7 +56,15 @@ static inline bool dimension_has_parts(enum dimension dimension)
 	return dimension == DIMENSION_GUARDRAIL || dimension == DIMENSION_CREDENTIAL;
 }
 
-bool dimension_selects(enum dimension dimension, struct slice value, struct slice wanted);
+static inline struct slice filter_other_values(const struct receipt_filter *filter, enum dimension dimension)
+{
+	if (dimension == DIMENSION_MODEL)
+		return filter->other_models;
+	return dimension == DIMENSION_REQUESTED_MODEL ? filter->other_requested_models : SLICE_NONE;
+}
+
+/* For a dimension that the filter has. */
+bool filter_selects(const struct receipt_filter *filter, enum dimension dimension, struct slice value);
 
 enum { DIMENSION_VALUE_BYTES = 512 };
 

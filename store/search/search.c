@@ -123,13 +123,13 @@ static bool keep_equal(struct search *search, enum dimension dimension, struct s
 }
 
 /* The Bloom filter knows only whole values, so it cannot rule a part out. */
-static bool keep_by_part(struct search *search, enum dimension dimension, struct slice wanted)
+static bool keep_by_part(struct search *search, enum dimension dimension)
 {
 	const struct column *column = search_column(search, dimension);
 	uint8_t has[SEGMENT_ROWS_MAX + 1];
 
 	for (uint32_t i = 0; column && i <= column->name_count; i++)
-		has[i] = dimension_selects(dimension, column->names[i], wanted);
+		has[i] = filter_selects(&search->filter, dimension, column->names[i]);
 	for (uint32_t i = 0, rows = search->segment.rows; column && i < rows; i++)
 		search->matches[i] &= column->values[i] <= column->name_count && has[column->values[i]];
 	return any_match(search);
@@ -162,8 +162,9 @@ static bool apply_filter(struct search *search)
 		left = keep_within(search, filter->bounds);
 	for (enum dimension d = 0; left && d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data)
-			left = dimension_has_parts(d) ? keep_by_part(search, d, filter->equals[d])
-						      : keep_equal(search, d, filter->equals[d]);
+			left = dimension_has_parts(d) || filter_other_values(filter, d).size
+				       ? keep_by_part(search, d)
+				       : keep_equal(search, d, filter->equals[d]);
 	if (left && filter->min_latency_ms)
 		left = keep_between(search, COLUMN_LATENCY_MS, filter->min_latency_ms, UINT64_MAX);
 	if (left && filter->min_cost_nusd)

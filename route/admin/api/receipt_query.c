@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "core/decimal.h"
+#include "route/admin/api/report_filter.h"
 #include "route/admin/api/rows.h"
 #include "route/settings/period.h"
 
@@ -116,10 +117,11 @@ const struct receipt_parameter receipt_parameters[] = {
 	{"external_id", "string", "An application's own id of a call.", ALL, read_external_id, AT(filter.external_id)},
 	{"project", "string", "A project's id.", EQUALS(PROJECT)},
 	{"endpoint", "string", "An endpoint, as PROJECT/SLUG.", EQUALS(ENDPOINT)},
-	{"model", "string", "The model that served or was tried last.", EQUALS(MODEL)},
+	{"model", "string", "The model that served or was tried last, by any of its names.", EQUALS(MODEL)},
 	{"provider", "string", "That model's provider.", EQUALS(PROVIDER)},
 	{"credential", "string", "Its credential, as NAME or PROVIDER/NAME.", EQUALS(CREDENTIAL)},
-	{"requested_model", "string", "The model as the request named it.", EQUALS(REQUESTED_MODEL)},
+	{"requested_model", "string", "The model that the request asked for, by any of its names.",
+		EQUALS(REQUESTED_MODEL)},
 	{"api", "string", "The API that was called, such as chat.completions.", EQUALS(API)},
 	{"tag", "string", "A tag, as NAME=VALUE.", EQUALS(TAG)},
 	{"cache", "string", "What the cache did.", EQUALS(CACHE),
@@ -210,7 +212,7 @@ bool receipt_query_read(struct request *request, struct store_query *query)
 			refuse_name(request, query->kind, name);
 		return false;
 	}
-	return true;
+	return report_filter_resolve(request, &query->filter);
 }
 
 bool latency_query_read(struct request *request, struct store_query *query)

@@ -81,7 +81,8 @@ static bool may_have_calls(struct summing *summing)
 	for (unsigned i = 0; i < FILTERS; i++) {
 		struct slice wanted = query->filter.equals[filters[i].filter];
 
-		if (wanted.size && !may_have(summing->node_day, filters[i].rows, find_name, &wanted))
+		if (wanted.size && !filter_other_values(&query->filter, filters[i].filter).size &&
+			!may_have(summing->node_day, filters[i].rows, find_name, &wanted))
 			return false;
 	}
 	return !query->filter.bounds || may_have(summing->node_day, whole_rows(query), find_within_bounds, summing);

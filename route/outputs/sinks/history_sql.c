@@ -145,7 +145,7 @@ static void add_bounds(struct sql *sql, const struct bounds *bounds, bool with_t
 	text_char(&sql->text, ')');
 }
 
-static void add_equals(struct sql *sql, enum dimension dimension, struct slice wanted)
+static void add_equals(struct sql *sql, enum dimension dimension, struct slice wanted, struct slice others)
 {
 	text_literal(&sql->text, " AND ");
 	if (dimension == DIMENSION_TAG) {
@@ -155,6 +155,12 @@ static void add_equals(struct sql *sql, enum dimension dimension, struct slice w
 	} else if (dimension == DIMENSION_CREDENTIAL) {
 		text_append(&sql->text, "has([execution_credential, ", values[dimension], "], ");
 		sql_add(sql, "$)", wanted);
+	} else if (others.size) {
+		text_string(&sql->text, values[dimension]);
+		sql_add(sql, " IN ($", wanted);
+		while (others.size)
+			sql_add(sql, ", $", slice_cut(&others, '\0'));
+		text_char(&sql->text, ')');
 	} else {
 		text_string(&sql->text, values[dimension]);
 		sql_add(sql, " = $", wanted);
@@ -170,7 +176,7 @@ static void add_where(struct sql *sql, const struct receipt_filter *filter)
 	add_bounds(sql, filter->bounds, true);
 	for (enum dimension dimension = 0; dimension < FILTER_DIMENSIONS; dimension++)
 		if (filter->equals[dimension].data)
-			add_equals(sql, dimension, filter->equals[dimension]);
+			add_equals(sql, dimension, filter->equals[dimension], filter_other_values(filter, dimension));
 	if (filter->external_id.data)
 		sql_add(sql, " AND external_id = $", filter->external_id);
 	if (filter->min_latency_ms)
@@ -206,7 +212,7 @@ static void add_lacks_nothing(struct sql *sql, const struct history_ask *ask, co
 	sql_add_time(sql, " AND countIf(lacks_until > ", filter->since_ns);
 	text_format(&sql->text, " AND if(workspace = '', %d, true", ask->query->kind == STORE_QUERY_SPEND);
 	if (workspace.data)
-		add_equals(sql, DIMENSION_WORKSPACE, workspace);
+		add_equals(sql, DIMENSION_WORKSPACE, workspace, SLICE_NONE);
 	add_bounds(sql, filter->bounds, false);
 	text_literal(&sql->text, ")) = 0");
 }

@@ -83,6 +83,7 @@ struct request {
 		const struct bounds *bounds;              /* NULL: the token has none */
 		const struct answer_source *source;       /* NULL: the response does not say who answered */
 		const char *etag;                         /* of the stored object in the response; NULL: none */
+		struct slice warning;                     /* for X-Gateway-Warning; NULL data: none */
 		struct history_request *history;          /* route/serve/local/history.c; NULL: it has asked no table */
 	} admin; /* of an admin route; `source` and `history` also of a holder's query */
 	struct {

@@ -34,6 +34,8 @@ void response_init(struct response *response, struct request *request, unsigned 
 		add_source(request, &response->headers);
 	if (request->admin.etag && status < 300)
 		header_add(&response->headers, SLICE("ETag: "), slice_of_string(request->admin.etag));
+	if (request->admin.warning.data)
+		header_add(&response->headers, SLICE("X-Gateway-Warning: "), request->admin.warning);
 	if (request->identifying.personal_key_id)
 		personal_key_add_header(request, &response->headers);
 	response_allow_page(request, &response->headers);

@@ -179,6 +179,14 @@ static void warn_once(struct client *client, const char *message, struct slice n
 	terminal_print_line(": ", nodes, stderr);
 }
 
+static void warn_of_filter(struct client *client)
+{
+	if (client->quiet || client->warned_of_filter || !client->answer.warning[0])
+		return;
+	client->warned_of_filter = true;
+	terminal_print_line("tollgate: warning: ", slice_of_string(client->answer.warning), stderr);
+}
+
 static void warn_of_list(struct client *client, const char *member, const char *message)
 {
 	struct slice list = client_text(client, 0, member);
@@ -211,6 +219,7 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
 		return client_fail(client, "%.100s did not respond with JSON; is it a tollgate?", client->url);
+	warn_of_filter(client);
 	client_warn_of_nodes(client);
 	warn_of_list(client, "unconfirmed", "the change is stored, but not confirmed by");
 	warn_of_list(client, "unmatched_models", "no model matches");
@@ -254,6 +263,7 @@ bool client_stream(
 	rc = http_ask(client->url, &client->trust, &question, &client->answer, why);
 	if (rc < 0 && rc != -ECANCELED)
 		return client_fail(client, "%s", why);
+	warn_of_filter(client);
 	if (client->answer.incomplete)
 		warn_once(client, "this lacks the nodes that did not respond",
 			slice_of_string(client->answer.unanswered));

@@ -16,13 +16,13 @@ struct client {
 	char bearer[CLIENT_KEY_BYTES_MAX + 1];
 	struct http_trust trust; /* for https */
 	bool json;
-	unsigned timeout_s;         /* as in http_question */
-	const char *headers;        /* likewise, for client_ask() */
-	bool quiet;                 /* failures are not printed */
-	bool warned;                /* has warned about missing nodes */
-	char error[1024];           /* the last failure */
-	struct json_parser *parser; /* holds the last response's view */
-	struct http_answer answer;  /* the last response */
+	unsigned timeout_s;            /* as in http_question */
+	const char *headers;           /* likewise, for client_ask() */
+	bool quiet;                    /* failures are not printed */
+	bool warned, warned_of_filter; /* has warned about missing nodes, and of a filter */
+	char error[1024];              /* the last failure */
+	struct json_parser *parser;    /* holds the last response's view */
+	struct http_answer answer;     /* the last response */
 };
 
 /* The gateway that --url or TOLLGATE_URL names, or else that of the folder; and the trust of --ca and --insecure. */

@@ -112,12 +112,14 @@ static void on_head(struct http_call *call)
 	struct exchange *x = container_of(call, struct exchange, call);
 	struct http_answer *answer = x->answer;
 	struct slice nodes = http_header(&x->head, SLICE("x-gateway-unanswered"));
+	struct slice warning = http_header(&x->head, SLICE("x-gateway-warning"));
 
 	answer->status = x->head.status;
 	answer->retry_after_s = retry_after_read(&x->head, clock_wall_ns());
 	answer->incomplete = nodes.data != NULL;
 	if (answer->incomplete)
 		snprintf(answer->unanswered, sizeof(answer->unanswered), "%.*s", (int)nodes.size, nodes.data);
+	snprintf(answer->warning, sizeof(answer->warning), "%.*s", (int)warning.size, warning.data ? warning.data : "");
 	x->is_unframed = !http_header(&x->head, SLICE("content-length")).data &&
 			 !http_header(&x->head, SLICE("transfer-encoding")).data;
 	if (x->question->on_head)

@@ -20,6 +20,7 @@ struct http_answer {
 	size_t body_bytes;
 	bool incomplete;        /* x-gateway-unanswered says that some nodes are missing */
 	char unanswered[256];   /* the start of its value */
+	char warning[512];      /* X-Gateway-Warning; empty: there is none */
 	unsigned retry_after_s; /* as retry_after_read() gives it */
 };
 

@@ -117,15 +117,19 @@ export function Unanswered({ of }: { of: unknown }) {
 const expiredOf = (answer: unknown) => Number(getPath(answer, "expired_requests") ?? 0);
 /** How many missing requests an enclosing part of the page has told of already. */
 const ToldExpired = createContext(0);
+const ToldWarning = createContext<string | undefined>(undefined);
 
 export function Loaded<T>({ from, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
   const told = [...useContext(Told), ...unansweredOf(from.data)];
   const expired = expiredOf(from.data);
   const toldExpired = useContext(ToldExpired);
+  const warning = getPath(from.data, "filterWarning") as string | undefined;
+  const toldWarning = useContext(ToldWarning);
   return (
     <div class="stack" aria-busy={from.loading}>
       <Failure error={from.error} />
       <Unanswered of={from.data} />
+      {warning && warning !== toldWarning && <Notice tone="warn">{warning}</Notice>}
       {expired > toldExpired && (
         <Notice tone="warn">
           This is incomplete. It lacks up to {count(expired)} requests whose receipts have expired.
@@ -133,7 +137,9 @@ export function Loaded<T>({ from, children }: { from: Resource<T>; children: (da
       )}
       <Told.Provider value={told}>
         <ToldExpired.Provider value={Math.max(expired, toldExpired)}>
-          {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+          <ToldWarning.Provider value={warning ?? toldWarning}>
+            {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+          </ToldWarning.Provider>
         </ToldExpired.Provider>
       </Told.Provider>
     </div>

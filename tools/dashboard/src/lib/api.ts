@@ -99,7 +99,9 @@ export async function send(method: string, path: string, { body, key, headers, s
 
 export async function ask<T>(method: string, path: string, options?: Options): Promise<T> {
   const response = await send(method, path, options);
-  return parseJson((await response.text()) || "{}") as T;
+  const answer = parseJson((await response.text()) || "{}");
+  const filterWarning = response.headers.get("x-gateway-warning");
+  return (filterWarning ? { ...(answer as object), filterWarning } : answer) as T;
 }
 
 interface Caveats {

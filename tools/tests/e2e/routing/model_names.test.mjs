@@ -1,7 +1,7 @@
 // A model is one model under all its names, by what the provider is asked for.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { KEY, chat, run } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, run, until } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const provider = (name) =>
@@ -75,6 +75,40 @@ const entries = {
   },
 };
 
+const filters = {
+  async "a report's filters select a model under all its names"(world) {
+    const names = ["p/old", "old", "usual", "old[1m]"];
+    for (const name of [...names, "smart"]) await ask(world, name);
+    const count = async (query) => (await world.admin("GET", `/receipts?${query}`)).json.data.length;
+    await until(async () => (await count("")) === 5, "all receipts are stored");
+    for (const filter of ["model", "requested_model"])
+      for (const name of names.slice(0, 3)) {
+        assert.equal(await count(`${filter}=${name}`), 4, `${filter}=${name}`);
+        const { json, headers } = await world.admin("GET", `/spend/breakdown?${filter}=${name}`);
+        assert.deepEqual([json.total.requests, headers["x-gateway-warning"]], [4, undefined]);
+      }
+  },
+
+  async "a filter that names nothing known says so, and suggests what is near"(world) {
+    for (const [query, warning] of [
+      ["model=smrat", /^The filter model names no model .* Did you mean smart\?$/],
+      ["format=csv&requested_model=%0D%0Anothing-alike", /^The filter requested_model names no model [a-z ]*\.$/],
+      ["provider=P", /Did you mean p\?/],
+      ["team=nobody", /no present team/],
+      ["workspace=nowhere", /no present workspace/],
+      ["tag=job", /NAME=VALUE/],
+    ]) {
+      const { status, headers } = await world.admin("GET", `/receipts?${query}`);
+      assert.equal(status, 200);
+      assert.match(headers["x-gateway-warning"], warning);
+    }
+    const env = { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY };
+    const { code, stderr } = await run(`${world.build}/tollgate`, ["receipts", "--model", "smrat"], env);
+    assert.equal(code, 0);
+    assert.match(stderr, /warning: The filter model .* Did you mean smart/);
+  },
+};
+
 const withRules = (rules) => (build) => openScripted(build, SETTINGS, { routing: `rules: ${JSON.stringify(rules)}` });
 const share = (when) => ({ when, use: { model: "p/new" } });
 
@@ -136,6 +170,7 @@ const wholes = {
 
 export const suites = [
   { name: "entries and a model's names", open: (build) => openScripted(build, SETTINGS), tests: entries },
+  { name: "filters and a model's names", open: (build) => openScripted(build, SETTINGS), tests: filters },
   { name: "rules and a model's names", open: withRules([share({ model: "usual", percent: 50 })]), tests: halves },
   {
     name: "a share fails no call",
