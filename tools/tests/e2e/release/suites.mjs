@@ -159,13 +159,16 @@ const REMOVED = [];
 const NEWEST_CHANGES = fs.readFileSync(recorded("../../../../CHANGELOG.md"), "utf8").split(`\n## ${LATEST}\n`)[0];
 const isRemoved = (one) => REMOVED.some((name) => one.split(" ").includes(name) && NEWEST_CHANGES.includes(name));
 
+// Routes are probed without a key, which /metrics now needs on loopback too.
+const withMetricsClosed = (one) => one.replace(/^(\w+ \/metrics) 200$/, "$1 401");
+
 const surfaceTests = (release) =>
   Object.entries(JSON.parse(fs.readFileSync(recorded(release, "surface.json"), "utf8"))).map(([name, then]) => [
     `its ${name} are all there`,
     async (world) => {
       const now = await SURFACE[name](world);
       assert.deepEqual(
-        then.filter((one) => !now.includes(one) && !isRemoved(one)),
+        then.map(withMetricsClosed).filter((one) => !now.includes(one) && !isRemoved(one)),
         [],
       );
     },
