@@ -65,9 +65,11 @@ export function cannotRaise(scope: string, owner?: Stored) {
   return isDeclared(owner) ? "The configuration file sets it, so raise it there." : null;
 }
 
-/** Throws unless the new amount of a limit that refuses leaves more room than the old one. */
-export function checkLifts(amount: Nusd, limit = 0n, spent = 0n) {
+/** Throws unless the new amount of a limit that refuses leaves more room than the old one, and room for the refused request. */
+export function checkLifts(amount: Nusd, limit = 0n, spent = 0n, needed = 0n) {
   const floor = spent > limit ? spent : limit;
+  if (amount < spent + needed)
+    throw new Error(`This amount does not lift the refusal. Enter at least ${exactUsd(spent + needed)}.`);
   if (amount <= floor) throw new Error(`This amount does not lift the refusal. Enter more than ${exactUsd(floor)}.`);
 }
 
@@ -95,7 +97,7 @@ export function Raise({ limit, owner, spent, needed, refuses, primary }: RaisePr
       object={{ amount }}
       submit="Save"
       onSubmit={(values) => {
-        if (refuses) checkLifts(values.amount as Nusd, amount, spent);
+        if (refuses) checkLifts(values.amount as Nusd, amount, spent, needed);
         return update(`Saved the budget of ${whose}`, path, owner, patch(values.amount));
       }}
     >

@@ -90,7 +90,7 @@ function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProp
   ];
 
   async function save({ amount: wanted, until }: JsonObject) {
-    if (refuses) checkLifts(wanted as Nusd, amount ?? 0n, row && isCounted(row) ? row.spent_usd : 0n);
+    if (refuses) checkLifts(wanted as Nusd, amount ?? 0n, row && isCounted(row) ? row.spent_usd : 0n, needed);
     const patch = { budget: raised(limit, wanted, replaced), until: until === FOR_GOOD ? null : until };
     await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
     onDone();

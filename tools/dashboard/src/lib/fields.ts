@@ -202,8 +202,9 @@ export function applyEdits(fields: Field[], edits: Edits, base: object = {}): Js
   }, base as JsonObject);
 }
 
-/** The edits as a merge patch of `object`, in which a tag that is gone has to be null. */
-export function patchOf(fields: Field[], edits: Edits, object?: object): JsonObject {
+/** The edits that change something, as a merge patch of `object`, in which a tag that is gone has to be null. */
+export function patchOf(all: Field[], edits: Edits, object?: object): JsonObject {
+  const fields = all.filter((field) => edits[field.path] !== fieldText(field, object, {}));
   return fields.reduce(
     (patch, { kind, path }) => {
       const tags = kind === "tags" && getPath(patch, path);

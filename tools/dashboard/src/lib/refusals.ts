@@ -63,9 +63,12 @@ export async function firstRefusalMs({ caller, receipt }: Streak, signal: AbortS
 /** The caller's newest refusal, unless they have been served since. Mostly their newest receipt tells. */
 async function lastRefusal(caller: Caller, since: string, signal: AbortSignal) {
   const newest = await newestOf({ ...caller, since }, signal);
-  if (!newest || newest.status < 300) return undefined;
+  if (!newest) return undefined;
   if (newest.status === 402) return newest;
   const refusal = await newestOf({ ...caller, since, status: 402 }, signal);
+  // A budget for some models goes on refusing a person while they use the others.
+  if (refusal?.error?.scope === "user" && quotedIn(refusal.error.message ?? "").match) return refusal;
+  if (newest.status < 300) return undefined;
   const served = refusal && (await newestOf({ ...caller, since: refusal.timestamp, status: "2xx" }, signal));
   return served ? undefined : refusal;
 }

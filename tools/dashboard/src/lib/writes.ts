@@ -1,5 +1,5 @@
 // Changes of a stored object that cannot undo what somebody else has changed.
-import { ApiError, change, isStale, send, stale } from "./api";
+import { ApiError, change, isStale, send, stale, toast } from "./api";
 import { isObject, parseJson, printJson } from "./json";
 
 const ATTEMPTS = 3;
@@ -55,6 +55,12 @@ export function ifMembersUnchanged<Patch extends object>(seen: unknown, now: unk
 export const remove = (done: string, path: string, seen?: object) =>
   rewrite(done, path, (now) => void ifUnchanged(seen, now, seen ?? {}), { method: "DELETE" });
 
+/** A save without a change writes nothing. */
+export async function unlessEmpty(patch: object, write: () => Promise<unknown>) {
+  if (Object.keys(patch).length) await write();
+  else toast.value = "Nothing has changed";
+}
+
 /** Sends a merge patch of the object that the page shows as `seen`. */
 export const update = (done: string, path: string, seen: unknown, patch: object) =>
-  rewrite(done, path, (now) => ifUnchanged(seen, now, patch));
+  unlessEmpty(patch, () => rewrite(done, path, (now) => ifUnchanged(seen, now, patch)));

@@ -15,7 +15,7 @@ import { getPath } from "../lib/json";
 import { may } from "../lib/session";
 import { webhookFields } from "../lib/tenant_fields";
 import { type Team, type Tenants, boundTo, isDeclared, titleOf, useTenants } from "../lib/tenants";
-import { ifUnchanged, rewrite } from "../lib/writes";
+import { ifUnchanged, rewrite, unlessEmpty } from "../lib/writes";
 import { zoned } from "../lib/zone";
 
 const PAUSE_MS = 5000;
@@ -108,14 +108,16 @@ function Workspaces({ tenants }: { tenants: Tenants }) {
         object={settings}
         submit="Save"
         onSubmit={(_, patch) =>
-          rewrite<List<Settings>>("Saved", "/admin/alerts", ({ data }) => ({
-            workspace,
-            ...ifUnchanged(
-              settings,
-              data.find((each) => each.workspace === workspace),
-              patch,
-            ),
-          }))
+          unlessEmpty(patch, () =>
+            rewrite<List<Settings>>("Saved", "/admin/alerts", ({ data }) => ({
+              workspace,
+              ...ifUnchanged(
+                settings,
+                data.find((each) => each.workspace === workspace),
+                patch,
+              ),
+            })),
+          )
         }
       />
     </>

@@ -4,7 +4,7 @@ import { Fields, editing, submitting } from "../components/form";
 import { Failure } from "../components/layout";
 import { ApiError, ask, change } from "../lib/api";
 import { useDraft } from "../lib/drafts";
-import { type Field, applyEdits, blames } from "../lib/fields";
+import { type Field, applyEdits, patchOf, blames } from "../lib/fields";
 import { useList } from "../lib/hooks";
 import { isId } from "../lib/names";
 import {
@@ -17,7 +17,7 @@ import {
 } from "../lib/objects";
 import { rulesField } from "../lib/policies";
 import { may } from "../lib/session";
-import { ifMembersUnchanged, rewrite } from "../lib/writes";
+import { ifMembersUnchanged, rewrite, unlessEmpty } from "../lib/writes";
 
 export interface Endpoint extends Bounded {
   slug: string;
@@ -160,7 +160,8 @@ export function Wizard({
       ifMembersUnchanged(endpoint, now, applyEdits(draft.fields, edits));
       return over(now);
     }
-    if (endpoint) return rewrite(done, path, changed, { method: "PUT" });
+    if (endpoint)
+      return unlessEmpty(patchOf(draft.fields, edits, endpoint), () => rewrite(done, path, changed, { method: "PUT" }));
     if ((await ask<Project>("GET", ofProject)).endpoints.some((other) => other.slug === slug))
       throw new ApiError(`${project.id} already has an endpoint ${slug}.`, 0, "slug");
     return change(done, "PUT", path, over(base));

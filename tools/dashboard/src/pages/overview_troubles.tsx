@@ -202,7 +202,11 @@ export function RecentFailures({
   groups: Groups;
 }) {
   return (
-    <Card title="Failed requests" actions={<a href={pageUrl("latency", { range: "24h" })}>All causes</a>}>
+    <Card
+      title="Failed requests"
+      about="Refused ones are listed too."
+      actions={<a href={pageUrl("latency", { range: "24h" })}>All causes</a>}
+    >
       <Loaded from={causes}>
         {({ data }) => (
           <Table<Row>

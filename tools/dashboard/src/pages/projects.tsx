@@ -17,7 +17,7 @@ import { type HttpRoute, METHODS, type Project, type Server, type Upstream } fro
 import { pageUrl } from "../lib/router";
 import { clientOrigin, may } from "../lib/session";
 import { governs } from "../lib/tenants";
-import { ifMembersUnchanged, rewrite } from "../lib/writes";
+import { ifMembersUnchanged, rewrite, unlessEmpty } from "../lib/writes";
 import { ClientSettings, useServerColumns } from "./mcp_servers";
 import { HttpTrial, McpTrial, mayTest } from "./project_trials";
 
@@ -236,8 +236,10 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
         readOnly={!editable}
         submit="Save"
         onSubmit={(_, patch) =>
-          save(`Saved ${item.name}`, item.name, (list, at) =>
-            list.with(at, finish(edited(list[at] ?? {}, ifMembersUnchanged(item, list[at], patch)))),
+          unlessEmpty(patch, () =>
+            save(`Saved ${item.name}`, item.name, (list, at) =>
+              list.with(at, finish(edited(list[at] ?? {}, ifMembersUnchanged(item, list[at], patch)))),
+            ),
           )
         }
       />
