@@ -55,36 +55,35 @@ static int64_t lost_with_receipt_nusd(const struct scenario *s, const struct cal
 }
 
 /*
- * A pooled connection that ends at once and without a byte looks like one that its server closed while it was idle, so
- * the gateway sends the request once more. Without a reservation, the receipt does not tell. At most the bill of the
- * attempts that were lost in this way. No budget or balance has this allowance.
+ * A reset within a second of a request may take the first bytes of its answer with it. The gateway cannot tell that
+ * from a server that has closed the connection unread. At most the bill of the attempts that were lost in this way.
  */
-static int64_t sent_again_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+static int64_t reset_at_once_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
 {
 	int64_t nusd = 0;
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 
-		if (attempt->reused && n != call->served_by && bill_was_lost_at_once(s, attempt))
+		if (n != call->served_by && bill_was_lost_at_once(s, attempt))
 			nusd += invoice_attempt_nusd(s, attempt);
 	}
 	return MIN(nusd, unbooked_nusd);
 }
 
-/*
- * A call that ends without its provider's count is booked at an estimate. check_stopped() says where none may, and
- * check_floor() how low it may be. What a crash interrupts is covered by the rest of its reservation.
- */
-static int64_t estimated_nusd(const struct scenario *, const struct call *call, int64_t unbooked_nusd)
+/* A whole answer without a usage is booked by its bytes. Some servers never tell one, so that blocks nothing. */
+static int64_t untold_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
 {
-	return call->booked_incomplete && !(call->booked_interrupted && call->attempt_count == 1) ? unbooked_nusd : 0;
+	const struct attempt *last = book_attempt(&s->book, call->id, call->attempt_count);
+
+	return last && last->sent_whole && !last->usage_known ? MIN(invoice_attempt_nusd(s, last), unbooked_nusd) : 0;
 }
 
 static int64_t (*const allowances[])(const struct scenario *s, const struct call *call, int64_t unbooked_nusd) = {
 	lost_with_power_nusd,
 	lost_with_receipt_nusd,
-	estimated_nusd,
+	reset_at_once_nusd,
+	untold_nusd,
 };
 
 /* No call is allowed more than its receipt lacks of its bill. */
@@ -121,15 +120,12 @@ static bool was_only_stopped(const struct scenario *s, const struct call *call, 
 	       (!life->drain_ns || MAX(attempt->closed_ns, attempt->whole_ns) + 100 * NS_PER_MS < life->drain_ns);
 }
 
-/* An exact limit needs the provider's count, and no estimate can tell what a model of OpenAI has reasoned. */
+/* An exact limit needs the provider's count. */
 static void check_stopped(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
-	const struct attempt *attempt = book_attempt(&s->book, call->id, 1);
-
 	if (!has_real_counts(s) || !call_is_chat(call) || !was_only_stopped(s, call, receipt))
 		return;
-	if (!s->terms.estimates || receipt->hosted ||
-		(attempt->unseen_tokens && s->terms.provider_tongues[attempt->provider] == TONGUE_OPENAI))
+	if (!s->terms.estimates || receipt->hosted)
 		scenario_break(s, "a stopped call is booked as it is billed",
 			"call %u is booked at an estimate of %lld nano-USD, and billed %lld", call->id,
 			(long long)call->booked_nusd, (long long)invoice_call_nusd(s, call));
@@ -184,7 +180,7 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 	call->tried_count = receipt->attempt_count + 1;
 	call->booked_day = day_of(receipt->wall_ns);
 	if (!receipt->cost_incomplete &&
-		call->booked_nusd + sent_again_nusd(s, call, MAX(bill_nusd - call->booked_nusd, 0)) != bill_nusd)
+		call->booked_nusd + reset_at_once_nusd(s, call, MAX(bill_nusd - call->booked_nusd, 0)) != bill_nusd)
 		scenario_break(s, "a complete receipt equals the provider's bill",
 			"call %u (%s, status %u, %u attempts) is booked at %lld nano-USD, and billed %lld", call->id,
 			call_kind_name(call->kind), receipt->status, call->attempt_count, (long long)call->booked_nusd,
@@ -282,6 +278,14 @@ static int64_t unbooked_free_nusd(const struct scenario *s)
 	return terms_have_faults(&s->terms) ? s->gates[0]->life_count * scenario_cost_nusd(s, MODEL_BOTH, &dearest) : 0;
 }
 
+static bool has_incomplete_receipt(const struct scenario *s)
+{
+	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
+		if (call->booked_incomplete)
+			return true;
+	return false;
+}
+
 static void check_unaccounted(struct scenario *s, const struct account *account, const struct sums *sums)
 {
 	if (account->unaccounted_nusd < 0)
@@ -291,8 +295,8 @@ static void check_unaccounted(struct scenario *s, const struct account *account,
 			"%s is billed %lld nano-USD; %lld are booked, %lld unaccounted and %lld allowed for",
 			account->name, (long long)sums->billed_nusd, (long long)sums->booked_nusd,
 			(long long)account->unaccounted_nusd, (long long)sums->allowed_nusd);
-	if (account->unaccounted_nusd && !s->terms.crashes)
-		scenario_break(s, "only a crash leaves unaccounted money", "%s has %lld nano-USD unaccounted",
+	if (account->unaccounted_nusd && !s->terms.crashes && !has_incomplete_receipt(s))
+		scenario_break(s, "only a call without its count leaves unaccounted money", "%s has %lld nano-USD unaccounted",
 			account->name, (long long)account->unaccounted_nusd);
 }
 

@@ -13,7 +13,7 @@ bool bill_was_lost_at_once(const struct scenario *s, const struct attempt *attem
 
 	if (s->terms.resets)
 		return took_ns <= NS_PER_S + scenario_held_up_ns(s);
-	return attempt->dropped && took_ns <= NS_PER_S / 2;
+	return attempt->dropped && took_ns <= NS_PER_S;
 }
 
 int64_t bill_cost_nusd(const struct receipt *receipt)
@@ -107,6 +107,7 @@ static void check_cost(struct scenario *s, const struct call *call, const struct
 static bool may_be_billed(const struct receipt_attempt *attempt)
 {
 	return attempt->status / 100 == 2 || slice_equal(attempt->error, SLICE("outrun")) ||
+	       slice_equal(attempt->error, SLICE("send")) || slice_equal(attempt->error, SLICE("protocol")) ||
 	       (!attempt->status && slice_ends_with(attempt->error, SLICE("_timeout")) &&
 		       !slice_equal(attempt->error, SLICE("connect_timeout")));
 }

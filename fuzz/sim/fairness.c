@@ -192,7 +192,7 @@ void fairness_check_held(struct scenario *s, int64_t held_nusd)
 	if (!are_cut_calls_known(s))
 		return;
 	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
-		if (call_is_served(call) && was_killed_in_flight(s, call))
+		if (call_is_served(call) && (was_killed_in_flight(s, call) || call->booked_incomplete))
 			nusd += could_have_made_nusd(s, call);
 	if (held_nusd > nusd)
 		scenario_break(s, "held money is at most what the providers could have made",

@@ -1,8 +1,9 @@
 /*
  * What a provider bills, by rules of its own. Nothing here asks what the gateway reserved, read or wrote in a receipt.
  *
- * An error status is free, and so is an error in place of the answer or its first text. Any other request that has
- * arrived whole is billed, whatever becomes of its connection. One that does not stream is finished. A stream is billed
+ * An error status is free, and so is an error in place of the answer or its first text, or a request that the provider
+ * drops within a second and without a byte. Any other request that has arrived whole is billed, whatever becomes of its
+ * connection. One that does not stream is finished. A stream is billed
  * its prompt, and the reasoning and the text that were made until the provider stopped. Outside agents.h a provider
  * makes all of its reasoning at once.
  */

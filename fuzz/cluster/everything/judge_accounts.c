@@ -69,7 +69,7 @@ void judge_accounts(struct history *history)
 				world_run(world, 2 * NS_PER_S);
 }
 
-/* Only a crash may leave unaccounted money. */
+/* Only a crash, or a call without its count, may leave unaccounted money. */
 static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 {
 	struct history *history = history_of(machine);

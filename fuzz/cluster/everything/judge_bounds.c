@@ -136,7 +136,11 @@ int64_t order_most_held_nusd(const struct order *order)
 	/* The first is a request in flight, whose money was not yet a stored hold. */
 	if ((order->cut_creation && !order->arrived_ns) || is_forfeited_hold || was_refused_before_power_cut(order))
 		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
-	if (order_is_exact(order) || order->kind == ORDER_BATCH || !may_have_crashed(order))
+	if (order_is_exact(order) || order->kind == ORDER_BATCH)
+		return 0;
+	if (!goes_by_estimates(order) && (order->hang_ups || !order->done_ns)) /* its count never came */
+		return count_attempts(order) * order_most_reserved_nusd(order);
+	if (!may_have_crashed(order))
 		return 0;
 	return order_may_keep_reservation(order) ? order_most_reserved_nusd(order) : order_worst_case_nusd(order);
 }
@@ -274,11 +278,11 @@ int64_t order_covered_nusd(const struct order *order)
 	bool lacks_count = order->hang_ups || order->cut_by_stop || (!order->interrupted && !order->done_ns);
 	int64_t least_nusd = order_least_estimate_nusd(order);
 
-	if (order->kind != ORDER_BATCH && !order_is_exact(order) && lacks_count)
-		return least_nusd && order->done_ns && !order->fails ? reserved_part_nusd(order, least_nusd)
-								     : least_nusd;
 	if (!goes_by_estimates(order) || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
+	if (!order_is_exact(order) && lacks_count)
+		return least_nusd && order->done_ns && !order->fails ? reserved_part_nusd(order, least_nusd)
+								     : least_nusd;
 	return order->billed_nusd && order_is_exact(order) ? reserved_part_nusd(order, order->billed_nusd) : least_nusd;
 }
 

@@ -167,10 +167,12 @@ static void serve_call(struct connection *connection, const struct tongue *tongu
 		answer(connection, 500, &body, 300 * NS_PER_MS);
 		return;
 	}
-	if (order->kind == ORDER_CALL && order->fails) {
+	if (order->kind == ORDER_CALL && order->fails) { /* What it drops within a second, it has not begun. */
+		uint64_t after_ns = sim_between(sim, 0, 2 * NS_PER_S);
+
 		connection->sent = provider_hang_up;
-		sim_after(sim, &connection->ready, sim_between(sim, 0, 2 * NS_PER_S));
-		bill(order, attempt->figures);
+		sim_after(sim, &connection->ready, after_ns);
+		bill(order, after_ns > NS_PER_S + 100 * NS_PER_MS ? attempt->figures : (struct figures){0});
 		return;
 	}
 	if (order->kind == ORDER_CALL) {

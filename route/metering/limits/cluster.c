@@ -71,6 +71,9 @@ void limit_show_spend(struct limit_book *book, const struct budget_meter *meter)
 struct borrowing {
 	struct escrow_request request;
 	struct limit_rights *rights; /* NULL: a retired process asked */
+	struct shard *thread;
+	struct timer patience; /* sets the request's deadline, so that the time for which the thread is held up is left out */
+	uint64_t wait_ns;      /* what was left of lease_wait_ms when it began */
 	struct escrow_claim claims[];
 };
 
@@ -107,6 +110,12 @@ static void on_verdict(struct escrow_request *request)
 	struct borrowing *borrowing = container_of(request, struct borrowing, request);
 	struct limit_rights *rights = borrowing->rights;
 
+	if (rights) {
+		uint64_t now_ns = shard_now_ns(borrowing->thread), until_ns = MAX(borrowing->patience.deadline_ns, now_ns);
+
+		rights->waited_ns += borrowing->wait_ns - MIN(until_ns - now_ns, borrowing->wait_ns);
+	}
+	timer_disarm(&borrowing->thread->timers, &borrowing->patience);
 	if (rights && request->verdict == ESCROW_NOT_HERE)
 		ask_successor(rights->owner->book, request);
 	if (rights)
@@ -116,19 +125,31 @@ static void on_verdict(struct escrow_request *request)
 	free(borrowing);
 }
 
+static void lose_patience(struct timer *timer)
+{
+	struct borrowing *borrowing = container_of(timer, struct borrowing, patience);
+
+	borrowing->request.deadline_ns = shard_now_ns(borrowing->thread);
+}
+
 static bool start(
 	struct limit_book *book, struct limit_rights *rights, const struct escrow_claim *claims, unsigned count)
 {
 	struct borrowing *borrowing = malloc(sizeof(*borrowing) + count * sizeof(*claims));
-	uint64_t begun_ns = rights ? rights->begun_ns : shard_now_ns(cluster_thread(book->cluster));
+	struct shard *thread = cluster_thread(book->cluster);
+	uint64_t wait_ns = cluster_settings(book->cluster)->lease_wait_ms * NS_PER_MS;
 
 	if (!borrowing)
 		return false;
 	borrowing->rights = rights;
+	borrowing->thread = thread;
+	borrowing->wait_ns = wait_ns - MIN(rights ? rights->waited_ns : 0, wait_ns);
+	timer_init(&borrowing->patience, lose_patience);
+	timer_arm(&thread->timers, &borrowing->patience, shard_now_ns(thread) + borrowing->wait_ns);
 	borrowing->request = (struct escrow_request){.done = on_verdict,
 		.claims = memcpy(borrowing->claims, claims, count * sizeof(*claims)),
 		.count = count,
-		.deadline_ns = begun_ns + cluster_settings(book->cluster)->lease_wait_ms * NS_PER_MS};
+		.deadline_ns = borrowing->wait_ns ? INT64_MAX : shard_now_ns(thread)};
 	escrow_request_start(escrow_of(book->escrow), &borrowing->request);
 	return true;
 }

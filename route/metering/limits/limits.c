@@ -5,6 +5,7 @@
 #include "route/metering/escrow/escrow.h"
 #include "route/metering/limits/bind.h"
 #include "route/metering/limits/hold.h"
+#include "route/metering/limits/unaccounted.h"
 #include "route/metering/limits/user_spend.h"
 
 #include <assert.h>
@@ -443,6 +444,12 @@ static void settle_money(
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
 	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
+	for (unsigned i = 0; back->lost_nusd && i < subject->budget_count; i++) {
+		budget_lose(&subject->budgets[i], back->budget_moment, back->lost_nusd);
+		limit_watch(owner->book, subject->budgets[i].meter);
+	}
+	if (back->balance_lost_nusd && subject->has_balance)
+		budget_lose(balance, back->budget_moment, back->balance_lost_nusd);
 	budget_settle(subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
 		budget_settle(balance, 1, back->budget_moment, back->balance_reserved_nusd, back->balance_used_nusd);
@@ -502,6 +509,8 @@ static struct limit_return return_of(const struct limit_request *request, const 
 		.hosted = request->ask.hosted,
 		.balance_reserved_nusd = limit_ask_balance_nusd(&request->ask),
 		.balance_used_nusd = use->hosted && !use->undone ? use->nusd : 0,
+		.lost_nusd = use->is_exact ? use->unaccounted_nusd : 0,
+		.balance_lost_nusd = use->hosted ? use->unaccounted_nusd : 0,
 		.allowance = request->ask.allowance,
 		.free_reserved_tokens = request->ask.allowance ? request->ask.allowance_tokens : 0,
 		.free_used_tokens = use->undone ? 0 : use->free_tokens};

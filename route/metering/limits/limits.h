@@ -197,7 +197,9 @@ struct limit_use {
 	uint64_t tokens, cached_tokens; /* the second are a part of the first */
 	int64_t nusd;
 	bool undone, hosted;  /* hosted: the balance pays */
+	bool is_exact;        /* its budgets keep `unaccounted_nusd`, as a balance always does */
 	uint64_t free_tokens; /* that were drawn from ask.allowance */
+	int64_t unaccounted_nusd; /* of the reservation: the provider may have billed it besides */
 };
 int limit_request_settle(struct limit_request *request, const struct limit_use *use);
 

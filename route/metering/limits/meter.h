@@ -129,6 +129,7 @@ struct limit_return {
 	bool hosted;                       /* ask.hosted */
 	int64_t balance_reserved_nusd;     /* of reserved_nusd, what the balance held */
 	int64_t balance_used_nusd;         /* of used_nusd, what the balance pays */
+	int64_t lost_nusd, balance_lost_nusd; /* stay unaccounted in the budgets, and in the balance */
 	const struct allowance *allowance; /* ask.allowance, and what of it was reserved and used */
 	uint64_t free_reserved_tokens, free_used_tokens;
 };

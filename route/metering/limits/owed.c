@@ -21,7 +21,8 @@ static struct limit_owed_second *find_second(struct limit_owed *owed, uint64_t d
 
 static bool is_gathered(const struct limit_owed *owed, const struct limit_return *back)
 {
-	if (back->requests || back->ended || back->hosted || back->balance_used_nusd || back->allowance)
+	if (back->requests || back->ended || back->hosted || back->balance_used_nusd || back->allowance ||
+		back->lost_nusd)
 		return false;
 	return owed->count == 0 || owed->budget_moment == back->budget_moment;
 }

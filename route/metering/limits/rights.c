@@ -214,7 +214,7 @@ static int pay_the_rest(struct limit_rights *rights)
 	assert(rights->tokens <= rights->wanted_tokens); /* or the rest would cost less than nothing */
 	rights->drawing = false;
 	if (rights->tokens < rights->wanted_tokens) /* the wait for money gets a deadline of its own */
-		rights->begun_ns = 0;
+		rights->begun_ns = rights->waited_ns = 0;
 	rights->nusd = allowance_rest_nusd(rights->nusd, rights->wanted_tokens, rights->tokens);
 	rights->balance_nusd = rights->balance_nusd ? rights->nusd : 0;
 	return take_money(rights);

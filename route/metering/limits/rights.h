@@ -22,7 +22,8 @@ struct limit_rights {
 	const struct lone_claim *lone; /* takes the place of `nusd` in each budget; may be NULL */
 	const struct allowance *allowance;
 	uint64_t tokens;
-	uint64_t begun_ns;              /* 0 until the first wait: a call's candidates share one deadline */
+	uint64_t begun_ns;              /* 0 until the first wait */
+	uint64_t waited_ns;             /* for leases: a call's candidates share one lease_wait_ms */
 	struct budget_refusal *refusal; /* gets the reason; may be NULL */
 	bool is_fallback;               /* then `refusal` has a reason, which only money out of reach replaces */
 	bool granted;
@@ -48,7 +49,7 @@ static inline void limit_rights_init(struct limit_rights *rights, struct limit_s
 	rights->moment = moment;
 	rights->done = done;
 	rights->lone = NULL;
-	rights->begun_ns = 0;
+	rights->begun_ns = rights->waited_ns = 0;
 	rights->stranded_nusd = 0;
 	rights->is_fallback = rights->stays_out_of_reach = false;
 }

@@ -1,5 +1,5 @@
 /*
- * Unaccounted money is what a provider may have billed for calls that a crash cut off, beyond their receipts.
+ * Unaccounted money is what a provider may have billed for calls that were cut off, beyond their receipts.
  * This module keeps track of the budgets that hold some, so that a sum need not visit all of them.
  */
 #ifndef ROUTE_METERING_LIMITS_UNACCOUNTED_H

@@ -151,6 +151,15 @@ void budget_begin_periods(const struct budget_scope *scopes, unsigned count, uin
 				account_of(scopes[i].meter, window, moment);
 }
 
+/* Gives the accounts the whole reservation of the call that runs alone. */
+static __attribute__((cold, noinline)) void end_lone_excess(struct budget_meter *meter)
+{
+	meter->lone.is_kept = false;
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		add_to(&account_of(meter, window, meter->lone.moment)->reserved_nusd, meter->lone.nusd[window]);
+}
+
+/* Under other limits, the call that runs alone may leave more than a hundredth, so all of its money counts. */
 bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
 {
 	bool within = true;
@@ -162,6 +171,9 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 		if (balance) {
 			add_to(&balance->reserved_nusd, nusd);
 			within &= taken_of(balance) <= balance->credit_nusd;
+		} else if (scopes[i].meter->lone.is_kept &&
+			   memcmp(scopes[i].meter->lone.limits_nusd, scopes[i].limits_nusd, sizeof(scopes[i].limits_nusd))) {
+			end_lone_excess(scopes[i].meter);
 		}
 		for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++) {
 			struct budget_account *account = account_of(scopes[i].meter, window, moment);
@@ -209,6 +221,8 @@ void budget_settle(
 
 		if (balance)
 			book(&balance->reserved_nusd, &balance->used_nusd, reserved_nusd, used_nusd);
+		else if (scopes[i].meter->lone.is_kept && reserved_nusd > scopes[i].meter->lone.others_nusd)
+			end_lone_excess(scopes[i].meter);
 		for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++) {
 			struct budget_account *account = account_of(scopes[i].meter, window, moment);
 

@@ -28,7 +28,7 @@ struct budget_account {
 	_Atomic uint32_t period; /* number of the day, week or month */
 	_Atomic uint8_t told;    /* enum budget_mark: reached before */
 	_Atomic int64_t used_nusd, reserved_nusd;
-	_Atomic int64_t lost_nusd; /* unaccounted: perhaps billed for calls that a crash cut off, and in no receipt */
+	_Atomic int64_t lost_nusd; /* unaccounted: perhaps billed for calls that were cut off, and in no receipt */
 };
 
 enum budget_mark { BUDGET_NEAR = 1, BUDGET_FULL = 2 };
@@ -58,6 +58,14 @@ struct latest_caller {
 	struct budget_caller caller;
 };
 
+/* What a call that runs alone has reserved beyond nearly all of each account, which leaves it out: room.h. */
+struct lone_excess {
+	bool is_kept;
+	uint32_t moment;
+	int64_t others_nusd; /* the most that another call can hold meanwhile */
+	int64_t nusd[BUDGET_WINDOWS], limits_nusd[BUDGET_WINDOWS];
+};
+
 struct budget_meter {
 	struct budget_accounts *accounts;
 	struct reservation *_Atomic kept;      /* what is reserved, where a death does not lose it; NULL: nowhere */
@@ -74,6 +82,7 @@ struct budget_meter {
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
 	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
+	struct lone_excess lone;      /* on the owner shard */
 	int64_t held_nusd, told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */
 	/* For route/metering/limits: the list of the meters that may have unaccounted money. */
 	atomic_bool watched;

@@ -121,6 +121,23 @@ static void lose(struct reservation *kept, enum budget_window window, uint32_t p
 		add_to(&kept->lost[window].nusd, nusd);
 }
 
+/* The account comes first, so that budget_catch_up() never finds it behind the file. */
+void budget_lose(const struct budget_scope *scope, uint32_t moment, int64_t nusd)
+{
+	struct reservation *kept = slot_of_scope(scope);
+
+	assert(nusd > 0);
+	if (scope->balance)
+		add_to(&scope->balance->lost_nusd, nusd);
+	if (scope->balance && kept)
+		add_to(&kept->lost[0].nusd, nusd);
+	for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
+		add_to(&account_of(scope->meter, window, moment)->lost_nusd, nusd);
+		if (kept)
+			lose(kept, window, budget_period_at(scope->meter, window, moment), nusd);
+	}
+}
+
 /*
  * Counts what the last process had reserved of a balance as lost. A release proves that so much was lost, even if the
  * file has been replaced. A cluster has its own record.

@@ -37,6 +37,9 @@ uint32_t budget_note_interim(const struct budget_scope *scopes, uint32_t places,
  */
 void budget_free_interrupted(struct budget_meter *meter, struct reservation *kept, bool is_all_booked);
 
+/* Keeps `nusd` as unaccounted. Call it before budget_settle(), so that the money is never free. */
+void budget_lose(const struct budget_scope *scope, uint32_t moment, int64_t nusd);
+
 /*
  * Raises an account that is in use to what its receipts come to. Some of those may be of calls that have not settled
  * yet, so what is reserved is left out. Returns what it has added. Any thread.

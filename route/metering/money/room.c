@@ -1,5 +1,6 @@
 #include "route/metering/money/room.h"
 
+#include "route/metering/money/budget_internal.h"
 #include "route/metering/money/budget_report.h"
 
 #include <sys/param.h>
@@ -98,6 +99,27 @@ static bool fits_alone(const struct budget_scope *scopes, unsigned count, uint32
 	return true;
 }
 
+/* The first settlement of more than the last hundredth undoes this, since only the call that runs alone holds so much. */
+static void leave_last_hundredth(const struct budget_scope *scope, uint32_t moment, int64_t held_nusd)
+{
+	struct lone_excess *lone = &scope->meter->lone;
+
+	if (lone->is_kept)
+		return;
+	*lone = (struct lone_excess){.moment = moment, .others_nusd = INT64_MAX};
+	memcpy(lone->limits_nusd, scope->limits_nusd, sizeof(lone->limits_nusd));
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		int64_t idle_nusd = scope->limits_nusd[window] < 0 ? 0 : window_room(scope, window, moment).idle_nusd;
+
+		if (!idle_nusd || held_nusd <= budget_nearly_all_nusd(idle_nusd))
+			continue;
+		lone->is_kept = true;
+		lone->others_nusd = MIN(lone->others_nusd, idle_nusd - budget_nearly_all_nusd(idle_nusd));
+		lone->nusd[window] = held_nusd - budget_nearly_all_nusd(idle_nusd);
+		account_of(scope->meter, window, moment)->reserved_nusd -= lone->nusd[window];
+	}
+}
+
 /* As in budget_claim(), each process adds before it looks again, so of two that race at least one sees both amounts. */
 bool budget_claim_alone(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t held_nusd,
 	int64_t nusd, struct budget_refusal *refusal)
@@ -105,9 +127,12 @@ bool budget_claim_alone(const struct budget_scope *scopes, unsigned count, uint3
 	if (!fits_alone(scopes, count, moment, held_nusd, nusd, refusal))
 		return false;
 	budget_reserve(scopes, count, moment, nusd);
-	if (fits_alone(scopes, count, moment, held_nusd + nusd, 0, refusal))
-		return true;
-	budget_settle(scopes, count, moment, nusd, 0);
-	refusal->reserved_nusd -= nusd;
-	return false;
+	if (!fits_alone(scopes, count, moment, held_nusd + nusd, 0, refusal)) {
+		budget_settle(scopes, count, moment, nusd, 0);
+		refusal->reserved_nusd -= nusd;
+		return false;
+	}
+	for (unsigned i = 0; i < count; i++)
+		leave_last_hundredth(&scopes[i], moment, held_nusd + nusd);
+	return true;
 }

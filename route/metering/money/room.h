@@ -63,7 +63,8 @@ int64_t budget_window_idle_nusd(const struct budget_scope *scope, enum budget_wi
 
 /*
  * Reserves all of `nusd` in every account, if each has room for it or has no other calls. Otherwise it reserves
- * nothing, and fills *refusal. For the owner shard, and never for a balance.
+ * nothing, and fills *refusal. An account in which the call runs alone counts only nearly all of its idle money as
+ * reserved, so small calls pass. For the owner shard, and never for a balance.
  */
 [[nodiscard]] bool budget_claim_alone(const struct budget_scope *scopes, unsigned count, uint32_t moment,
 	int64_t held_nusd, int64_t nusd, struct budget_refusal *refusal);

@@ -260,6 +260,25 @@ static bool refuse(struct run_claim *claim, enum run_verdict verdict)
 	return claim->conflicts && claim->conflicts < CONFLICTS_MAX ? back_off(claim) : decide(claim, verdict);
 }
 
+/* A call that runs alone leaves the last hundredth of the money to small calls. */
+static void leave_last_hundredth(struct run_claim *claim)
+{
+	int64_t nearly_all_nusd = budget_nearly_all_nusd(room_beside(claim, claim->totals.taken.nusd).idle_nusd);
+	int64_t nusd = claim->held.nusd - claim->excess_nusd - nearly_all_nusd;
+
+	if (nusd <= 0)
+		return;
+	run_hold_settle(&claim->hold, (struct run_amount){.nusd = nusd}, (struct run_amount){0});
+	claim->excess_nusd += nusd;
+}
+
+static void end_excess(struct run_claim *claim)
+{
+	if (claim->excess_nusd)
+		run_hold_claim(&claim->hold, (struct run_amount){.nusd = claim->excess_nusd});
+	claim->excess_nusd = 0;
+}
+
 static bool conclude(struct run_claim *claim, bool reached)
 {
 	enum run_verdict verdict;
@@ -272,6 +291,8 @@ static bool conclude(struct run_claim *claim, bool reached)
 		claim->held.nusd += claim->tried.nusd;
 		claim->held.calls += claim->tried.calls;
 		claim->tried = (struct run_amount){0};
+		if (claim->ask.may_run_alone)
+			leave_last_hundredth(claim);
 		return decide(claim, RUN_GRANTED);
 	}
 	withdraw(claim);
@@ -315,8 +336,15 @@ void run_claim_keep(struct run_claim *claim, int64_t nusd)
 {
 	if (claim->held.nusd <= nusd)
 		return;
+	end_excess(claim);
 	run_hold_settle(&claim->hold, (struct run_amount){.nusd = claim->held.nusd - nusd}, (struct run_amount){0});
 	claim->held.nusd = nusd;
+}
+
+void run_claim_lose(struct run_claim *claim, int64_t nusd)
+{
+	if (!run_table_lose(claim->exchange.table, &claim->exchange.id, now_s(claim), &claim->hold, nusd))
+		run_hold_settle(&claim->hold, (struct run_amount){0}, (struct run_amount){.nusd = nusd});
 }
 
 /*
@@ -327,6 +355,7 @@ bool run_claim_settle(struct run_claim *claim, struct run_amount used)
 {
 	assert(!claim->settled);
 	claim->settled = true;
+	end_excess(claim);
 	run_hold_settle(&claim->hold, claim->held, used);
 	claim->held = (struct run_amount){0};
 	return claim->busy || tell_peers(claim);

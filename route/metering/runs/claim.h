@@ -42,6 +42,7 @@ struct run_claim {
 	struct run_ask ask;
 	struct run_hold hold;
 	struct run_amount tried; /* added to the row, and not judged yet */
+	int64_t excess_nusd;     /* the part of `held` that the row leaves out, since the call runs alone */
 	int64_t output_nusd;     /* the part of that which is for ask.output_nusd */
 	struct timer pause;
 	uint64_t tried_ns;
@@ -67,6 +68,9 @@ static inline bool run_claim_lacks_output(const struct run_claim *claim)
 }
 
 void run_claim_keep(struct run_claim *claim, int64_t nusd); /* gives back the money beyond that */
+
+/* Keeps so much of what is held as unaccounted, or else as spent. Call it before that money is given back. */
+void run_claim_lose(struct run_claim *claim, int64_t nusd);
 
 /* Books what was used in place of what is held. An ask that is under way ends without a
  * verdict. */

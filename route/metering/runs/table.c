@@ -483,6 +483,12 @@ void run_hold_settle(const struct run_hold *hold, struct run_amount claimed, str
 	hold->row->used_calls += (uint32_t)used.calls;
 }
 
+bool run_table_lose(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, const struct run_hold *hold, int64_t nusd)
+{
+	return still_holds(hold) && lose(table, id, now_s, hold->writer, nusd, id->released_s);
+}
+
 /* ---- between nodes ---- */
 
 void run_table_pack(struct run_table *table, const struct run_id *id, uint32_t now_s, struct packer *rows)

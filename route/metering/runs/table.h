@@ -89,6 +89,10 @@ bool run_table_book_interrupted(struct run_table *table, const struct run_id *id
 /* Returns a run's totals over all its rows, and keeps the run from being forgotten. */
 struct run_totals run_table_read(struct run_table *table, const struct run_id *id, uint32_t now_s);
 
+/* Keeps `nusd` as unaccounted, before the hold is settled. False: the hold's row is gone, or there is no room. */
+bool run_table_lose(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, const struct run_hold *hold, int64_t nusd);
+
 /* Finds or makes this node's row. False: the run's rows fill their bucket. */
 bool run_table_hold(
 	struct run_table *table, const struct run_id *id, uint32_t now_s, uint32_t random, struct run_hold *hold);

@@ -94,6 +94,7 @@ void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int e
 		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
 	attempt->failure.cause = upstream_connection_cause(error);
 	attempt->failure.try_same_again = attempt->http.may_be_stale;
+	attempt_note_closed(attempt);
 }
 
 void attempt_serve(struct attempt *attempt)

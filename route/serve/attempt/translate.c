@@ -248,9 +248,9 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 		if (event.kind == CHAT_EVENT_TOOL)
 			take_call(translation, &event);
 		translation->result->content = true;
+		if (event.kind != attempt->notes.last_content)
+			attempt_note_content(attempt, event.kind);
 		attempt->output_bytes += event.text.size + event.name.size;
-		attempt->notes.last_content = event.kind;
-		attempt->notes.thought |= event.kind == CHAT_EVENT_THINKING;
 		break;
 	}
 	if (attempt->changes && !restore_event(translation, &event))

@@ -94,10 +94,62 @@ void attempt_estimate_prompt(struct attempt *attempt)
 	attempt->notes.prompt_estimate = MIN(estimate_request(payload->body), most_tokens);
 }
 
-/* Estimates output tokens from bytes, but no more than the provider's limit, which is what a budget reserved. */
-static uint64_t estimate_output(const struct attempt *attempt)
+static bool is_text(enum chat_event_kind kind)
 {
-	uint64_t tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
+	return kind == CHAT_EVENT_TEXT || kind == CHAT_EVENT_TOOL || kind == CHAT_EVENT_ARGUMENTS;
+}
+
+void attempt_note_content(struct attempt *attempt, enum chat_event_kind kind)
+{
+	struct usage_notes *notes = &attempt->notes;
+
+	if (is_text(kind) && !is_text(notes->last_content)) {
+		notes->text_from_ns = request_now_ns(attempt->request);
+		notes->bytes_before_text = attempt->output_bytes;
+	}
+	notes->last_content = kind;
+	notes->thought |= kind == CHAT_EVENT_THINKING;
+}
+
+static bool hides_no_reasoning(const struct attempt *attempt)
+{
+	return attempt->candidate->deployment->traits.thinking == THINKING_NEVER || attempt->notes.reasoning_off ||
+	       attempt->candidate->provider->kind->streams.show_reasoning;
+}
+
+/*
+ * A model writes unseen until its stream turns to text, or else until now. Recorded calls of coding agents got 38 to 56
+ * tokens for each second that they took. The first second goes to the prompt.
+ */
+uint64_t attempt_unseen_tokens(const struct attempt *attempt)
+{
+	constexpr uint64_t usual_tokens_per_s = 50;
+	const struct usage_notes *notes = &attempt->notes;
+	const struct http_call *http = &attempt->http;
+	uint64_t from_ns = (http->sent_ns ? http->sent_ns : http->head_received_ns) + NS_PER_S;
+	uint64_t until_ns = request_now_ns(attempt->request), seen_bytes = attempt->output_bytes, tokens;
+
+	if (!payload_wants_text(attempt->payload) || !attempt_reached_provider(attempt) ||
+		!attempt_may_be_billed(attempt) || attempt_shows_output(attempt) ||
+		(attempt->payload->stream && hides_no_reasoning(attempt)))
+		return 0;
+	if (is_text(notes->last_content)) {
+		until_ns = notes->text_from_ns;
+		seen_bytes = notes->bytes_before_text;
+	} else if (notes->last_content == CHAT_EVENT_START && attempt->committed && attempt->output_bytes) {
+		until_ns = attempt->committed_ns; /* Chunks that pass unread have their reasoning before them. */
+		seen_bytes = 0;
+	}
+	tokens = (until_ns - MIN(from_ns, until_ns)) *
+		 MIN(usual_tokens_per_s, provider_output_tokens_per_s(attempt->candidate->provider)) / NS_PER_S;
+	return tokens - MIN(seen_bytes / USAGE_BYTES_PER_TOKEN, tokens);
+}
+
+/* Estimates output tokens from bytes, but no more than the provider's limit, which is what a budget reserved. */
+static uint64_t estimate_output(const struct attempt *attempt, uint64_t unseen_tokens)
+{
+	uint64_t tokens = howmany(attempt->output_bytes, USAGE_BYTES_PER_TOKEN) +
+			  unseen_tokens * payload_answer_count(attempt->payload);
 	const struct model_settings *model = attempt->candidate->model;
 	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt),
 		model->max_output_tokens, model->context_window};
@@ -106,6 +158,11 @@ static uint64_t estimate_output(const struct attempt *attempt)
 		if (limits[i])
 			tokens = MIN(tokens, limits[i] * payload_answer_count(attempt->payload));
 	return tokens;
+}
+
+uint64_t attempt_written_tokens(const struct attempt *attempt)
+{
+	return estimate_output(attempt, attempt_unseen_tokens(attempt));
 }
 
 void attempt_count_usage(struct attempt *attempt)
@@ -136,19 +193,19 @@ void attempt_count_usage(struct attempt *attempt)
 	/* Zero output tokens are not believed if the provider sent output. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
 		attempt->notes.prompt_counted = !usage->estimated;
-		usage->completion_tokens = estimate_output(attempt);
+		usage->completion_tokens = estimate_output(attempt, 0);
 		usage->estimated = true;
 	}
 }
 
-/* For a stream that stops before its last report. */
-static void count_partial_usage(struct attempt *attempt)
+/* For an attempt that stops before its last report. `written_tokens` is an estimate. */
+static void count_partial_usage(struct attempt *attempt, uint64_t written_tokens)
 {
 	struct usage *usage = &attempt->usage, reported = *usage;
 
 	usage->present = false;
 	attempt_count_usage(attempt);
-	if (reported.prompt_tokens) {
+	if (reported.present && reported.prompt_tokens) {
 		usage->prompt_tokens = reported.prompt_tokens;
 		usage->cached_tokens = reported.cached_tokens;
 		usage->cache_write_tokens = reported.cache_write_tokens;
@@ -158,7 +215,7 @@ static void count_partial_usage(struct attempt *attempt)
 		usage->image = reported.image;
 		attempt->notes.prompt_counted = true;
 	}
-	usage->completion_tokens = MAX(usage->completion_tokens, reported.completion_tokens);
+	usage->completion_tokens = MAX(MAX(usage->completion_tokens, written_tokens), reported.completion_tokens);
 	usage->reasoning_tokens = reported.reasoning_tokens;
 	usage->adds_up = reported.adds_up;
 	usage->cost = USAGE_COST_UNTOLD; /* the provider continued after the cost that it last reported */
@@ -188,7 +245,9 @@ void attempt_count_unfinished_usage(struct attempt *attempt)
 		attempt->usage = (struct usage){
 			.present = true, .way = attempt->usage.way, .estimated = attempt_was_hung_up_on(attempt)};
 	else if (has_interim_usage(attempt) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
-		count_partial_usage(attempt);
+		count_partial_usage(attempt, attempt_written_tokens(attempt));
+	else if (!attempt->usage.present && attempt->usage.cost != USAGE_COST_REPORTED && attempt_unseen_tokens(attempt))
+		count_partial_usage(attempt, attempt_written_tokens(attempt));
 }
 
 /*
@@ -208,15 +267,12 @@ static bool shows_thoughts(const struct attempt *attempt)
 
 bool attempt_shows_output(const struct attempt *attempt)
 {
-	enum chat_event_kind last = attempt->notes.last_content;
-
 	if (!attempt->payload->stream || !attempt->committed || payload_wants_images(attempt->payload) ||
 		(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		return false;
-	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER || attempt->notes.reasoning_off ||
-		attempt->candidate->provider->kind->streams.show_reasoning)
+	if (hides_no_reasoning(attempt))
 		return true;
-	if (last != CHAT_EVENT_TEXT && last != CHAT_EVENT_TOOL && last != CHAT_EVENT_ARGUMENTS)
+	if (!is_text(attempt->notes.last_content))
 		return false;
 	return attempt->usage.reasoning_tokens || attempt->usage.adds_up || shows_thoughts(attempt);
 }
@@ -239,6 +295,17 @@ static bool timed_out(enum failure_kind kind)
 	return kind == FAILURE_HEAD_TIMEOUT || kind == FAILURE_FIRST_TOKEN_TIMEOUT || kind == FAILURE_TOTAL_TIMEOUT;
 }
 
+/* A server may close an idle connection just as a request leaves, and then has not read it. */
+void attempt_note_closed(struct attempt *attempt)
+{
+	const struct http_call *http = &attempt->http;
+
+	if ((attempt->failure.kind == FAILURE_SEND || attempt->failure.kind == FAILURE_PROTOCOL) && http->sent_ns)
+		attempt->notes.closed_at_work =
+			http->bytes_in ||
+			(!http->may_be_stale && request_now_ns(attempt->request) > http->sent_ns + NS_PER_S);
+}
+
 bool attempt_may_be_billed(const struct attempt *attempt)
 {
 	if (api_traits[attempt->payload->api].counts || upload_is_open(attempt->payload->upload) ||
@@ -246,7 +313,8 @@ bool attempt_may_be_billed(const struct attempt *attempt)
 		return false;
 	if (attempt->state != ATTEMPT_FAILED)
 		return attempt->http.handed_over || attempt_reached_provider(attempt);
-	return attempt->http.head_received_ns || (attempt->http.sent_ns && timed_out(attempt->failure.kind));
+	return attempt->http.head_received_ns || attempt->notes.closed_at_work ||
+	       (attempt->http.sent_ns && timed_out(attempt->failure.kind));
 }
 
 bool attempt_was_hung_up_on(const struct attempt *attempt)

@@ -15,6 +15,8 @@ struct usage_notes {
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate;          /* tokens; 0: not made yet */
 	uint64_t text_bytes;               /* of its request (text_limit.h); 0: not measured */
+	uint64_t text_from_ns;             /* when a stream last turned to text or a tool call; 0: it has not */
+	uint64_t bytes_before_text;        /* of its output at that time */
 	uint32_t signature_bytes;          /* of a stream's thoughts */
 	enum chat_event_kind last_content; /* CHAT_EVENT_START: none yet, or the stream is not taken apart */
 	enum provider_tools provider_tools;
@@ -27,11 +29,21 @@ struct usage_notes {
 	bool error_body;        /* its whole response has a 2xx status, and an error instead of a result */
 	bool with_error;        /* the event that ended its stream with an error had the usage */
 	bool interrupted;       /* the provider aborted a whole response, which its translation hides */
+	bool closed_at_work;    /* see attempt_note_closed() */
 };
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */
 void attempt_count_usage(struct attempt *attempt);
 void attempt_count_unfinished_usage(struct attempt *attempt); /* of one that failed, or is about to be cancelled */
+
+/*
+ * These estimate what the provider has written so far. The first returns the tokens that the attempt has not shown, by
+ * the time that has passed. The second adds those that it has shown, within the token limit.
+ */
+uint64_t attempt_unseen_tokens(const struct attempt *attempt);
+uint64_t attempt_written_tokens(const struct attempt *attempt);
+
+void attempt_note_content(struct attempt *attempt, enum chat_event_kind kind); /* a stream's turns to another kind */
 
 /*
  * Whether a stream's bytes and counts bound what the provider has written so far. They do not before its first content,
@@ -43,12 +55,15 @@ bool attempt_shows_output(const struct attempt *attempt);
 /* Whether each answer of a stream has its finish reason, so that only the usage is still to come. */
 bool attempt_has_finished(const struct attempt *attempt);
 
+/* For an attempt whose connection has just failed. Notes whether the provider has had time to work on the request. */
+void attempt_note_closed(struct attempt *attempt);
+
 /* Whether the provider may be working on its request, or has done so, and bills that. */
 bool attempt_may_be_billed(const struct attempt *attempt);
 
 /*
  * Whether the connection broke between the request and its response, or a timeout closed it just as the request left.
- * That is not charged, but may have been billed.
+ * Unless attempt_may_be_billed() says otherwise, that is not charged.
  */
 bool attempt_was_hung_up_on(const struct attempt *attempt);
 

@@ -108,6 +108,7 @@ struct charge {
 	uint64_t free_tokens; /* drawn from an allowance */
 	int64_t prompt_cache_savings_nusd;
 	int64_t list_nusd; /* what the caller pays the provider, in place of `cost` */
+	int64_t unaccounted_nusd; /* what the provider may have billed beyond an estimated `cost` */
 };
 
 /* The receipt that the call gets if the process dies now: receipt.c. */
@@ -151,6 +152,7 @@ struct call {
 	struct charge charge; /* set by the kind; the receipt and the limits book it */
 	struct call_interim interim;
 	uint64_t overhead_ns;
+	uint64_t postponed_ns; /* by which it counts as later than its request, since it has waited across midnight */
 	/* What the client gets once the receipt is stored: a response, or the end of what it is being sent. */
 	enum call_outcome outcome;
 	struct response response;
@@ -187,6 +189,12 @@ stored_done *call_stored_waker(struct call *call);
 void call_interrupt(struct call *call, enum call_step way_out);
 
 void call_client_left(struct request *request, unsigned status); /* for request_events.broken */
+
+/* Returns the time of its receipt, which decides its windows. */
+static inline uint64_t call_wall_ns(const struct call *call)
+{
+	return call->request->received_wall_ns + call->postponed_ns;
+}
 
 static inline bool call_is_open(const struct call *call)
 {

@@ -244,6 +244,10 @@ void limits_settle(struct call *call)
 		.undone = call->kind->work(call) == WORK_NONE && !limits->only_counted,
 		.free_tokens = charge->free_tokens};
 
+	if (charge->unaccounted_nusd) {
+		use.unaccounted_nusd = charge->unaccounted_nusd;
+		use.is_exact = !settings_estimate(call->request->settings);
+	}
 	if (call->kind->settle)
 		call->kind->settle(call, &use);
 	if (is_overrun(&limits->key, use.nusd) && !limits->overrun_expected)

@@ -20,7 +20,7 @@ static void fill_caller(const struct call *call, struct receipt *receipt)
 	const struct request *request = call->request;
 
 	receipt->request_id = request->id;
-	receipt->wall_ns = request->received_wall_ns;
+	receipt->wall_ns = call_wall_ns(call);
 	receipt->node = request->worker->services->node;
 	receipt->region = slice_of_nonempty(request->settings->region);
 	receipt->workspace = slice_of_string(request->key->workspace);

@@ -85,7 +85,7 @@ static void print_money(const struct call *call, int64_t most_nusd, struct text 
 	if (!totals->unaccounted_nusd)
 		return;
 	limit_add_usd(message, " Another ", totals->unaccounted_nusd);
-	text_literal(message, " are unaccounted, for calls that a crash cut off. An operator can free them with POST "
+	text_literal(message, " are unaccounted, for calls that were cut off. An operator can free them with POST "
 			      "/admin/budgets/release.");
 }
 
@@ -271,6 +271,8 @@ void call_run_settle(struct call *call)
 		.calls = call->kind->work(call) == WORK_UPSTREAM ? claim->held.calls : 0};
 
 	ahead_drop_limits(call);
+	if (!claim->settled && call->charge.unaccounted_nusd && !settings_estimate(call->request->settings))
+		run_claim_lose(claim, call->charge.unaccounted_nusd);
 	if (!claim->settled && !run_claim_settle(claim, used))
 		request_hold(call->request);
 }

@@ -12,7 +12,7 @@ static inline uint32_t call_day(const struct call *call)
 
 static inline uint32_t call_moment(const struct call *call)
 {
-	return budget_moment(call->request->received_wall_ns);
+	return budget_moment(call_wall_ns(call));
 }
 
 static inline uint32_t call_fee_ppm(const struct call *call)

@@ -178,6 +178,18 @@ enum call_step call_find_user(struct call *call, struct slice name)
 	return request_proven_user(call->request) ? ask_for_meters(call) : call_try_admission(call, ask_for_meters);
 }
 
+bool call_renew_user(struct call *call)
+{
+	const struct call_user *user;
+
+	if (!call->receipt.user.size || !call->request->workspace)
+		return true;
+	user = make_user(call, call->receipt.user);
+	if (user && !user->entry)
+		call->user = nullptr;
+	return user && (is_ready(user) || !person_is_bounded(&user->terms));
+}
+
 const char *user_label_of(struct arena *arena, struct slice name)
 {
 	bool fits = check_label(name);

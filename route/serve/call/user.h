@@ -14,6 +14,9 @@ const char *call_user_name(const struct call *call);                       /* th
 bool call_names_outsider(const struct call *call);
 bool call_user_has_budget(const struct call *call); /* false also if the call has no user */
 
+/* Reads the user's terms from the request's new settings. False: they need meters that the user does not have yet. */
+bool call_renew_user(struct call *call);
+
 /* revocation.c: for a name that only the body has told, maybe long after the call began. CALL_REFUSE or CALL_NEXT. */
 enum call_step revocation_check_user(struct call *call, struct slice user);
 

@@ -157,10 +157,9 @@ enum call_step step_model_answer(struct call *base)
 	client_stream_stop_timers(call);
 	if (call->request->trace && call->request->trace->prints_content)
 		return trace_content(call, step_model_answer);
+	unfinished_end(call);
 	if (call->background)
 		return background_end(call);
-	if (call->body.usage_wait)
-		unfinished_end(call);
 	if (call_is_interaction(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
 		return interaction_answer(call);
 	if (call_streams_array(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))

@@ -68,6 +68,29 @@ static void test_a_large_call_runs_alone_and_counts_whole_in_every_account(void 
 	assert_true(budget_claim_alone(scopes, 2, DAY, 4030, 100, &refusal)); /* a second attempt */
 }
 
+static void test_a_call_that_runs_alone_leaves_a_hundredth(void **)
+{
+	struct budget_accounts accounts = {0};
+	struct budget_meter meter = {.accounts = &accounts};
+	struct budget_scope scope = {.meter = &meter, .limits_nusd = {1000, -1, 2000}};
+	struct budget_refusal refusal;
+
+	assert_true(budget_claim_alone(&scope, 1, DAY, 0, 4000, &refusal));
+	assert_false(budget_fits(&scope, 1, DAY, 11, &refusal));
+	assert_true(budget_claim(&scope, 1, DAY, 10, &refusal));
+	budget_settle(&scope, 1, DAY, 10, 3);
+	assert_int_equal(budget_room_of(&scope, 1, DAY).left_nusd, 7);
+	assert_true(budget_claim(&scope, 1, DAY, 7, &refusal));
+	budget_settle(&scope, 1, DAY, 4000, 500);
+	assert_int_equal(budget_room_of(&scope, 1, DAY).left_nusd, 1000 - 503 - 7);
+	budget_settle(&scope, 1, DAY, 7, 0);
+
+	assert_true(budget_claim_alone(&scope, 1, DAY, 0, 4000, &refusal));
+	scope.limits_nusd[BUDGET_DAILY] = scope.limits_nusd[BUDGET_MONTHLY] = 5000; /* Now all of its money counts. */
+	assert_false(budget_claim(&scope, 1, DAY, 1000, &refusal));
+	assert_int_equal(budget_room_of(&scope, 1, DAY).left_nusd, 5000 - 503 - 4000);
+}
+
 static void test_a_call_runs_alone_beside_a_batch_but_not_without_money(void **)
 {
 	struct budget_accounts accounts = {0};
@@ -88,6 +111,7 @@ int main(void)
 		cmocka_unit_test(test_the_tightest_account_counts),
 		cmocka_unit_test(test_no_call_waits_for_a_batch),
 		cmocka_unit_test(test_a_large_call_runs_alone_and_counts_whole_in_every_account),
+		cmocka_unit_test(test_a_call_that_runs_alone_leaves_a_hundredth),
 		cmocka_unit_test(test_a_call_runs_alone_beside_a_batch_but_not_without_money),
 	};
 

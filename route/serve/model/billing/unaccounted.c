@@ -11,30 +11,80 @@ enum {
 	MS_PER_S = 1000,
 };
 
-/*
- * Whether the provider stops writing when its connection ends. A provider finishes a request that does not stream, and
- * may finish a response that was to run in the background.
- */
-static bool stops_when_cut(const struct model_call *call, const struct candidate *candidate)
+bool attempt_stops_when_cut(const struct attempt *attempt)
 {
-	return call->payload.stream && payload_wants_text(&call->payload) && !call->background &&
-	       !candidate->provider->streams.ignore_hang_up;
+	const struct payload *payload = attempt->payload;
+
+	return payload->stream && payload_wants_text(payload) && !attempt->candidate->provider->streams.ignore_hang_up;
 }
 
-/* Returns the most that a stream costs after so much time. */
-static int64_t most_within_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t ms)
+/* A provider may finish a response that was to run in the background. Side calls may grow at any pace. */
+static bool costs_by_time(const struct model_call *call, const struct attempt *attempt)
 {
-	const struct call_budget *budget = &call->budget;
+	return attempt_stops_when_cut(attempt) && !call->background && !call->body.side.growing;
+}
+
+/* Whether the provider itself has failed the stream, and so writes no more, whatever it does after a hang-up. */
+static bool was_ended_by_provider(const struct attempt *attempt)
+{
+	return attempt->state == ATTEMPT_FAILED && attempt->payload->stream && payload_wants_text(attempt->payload) &&
+	       !attempt->failure.too_large &&
+	       (attempt->failure.kind == FAILURE_BROKEN_STREAM || attempt->failure.kind == FAILURE_STREAM_ERROR);
+}
+
+/* Returns the most output that a stream has after so much time, over all its answers. */
+static uint64_t tokens_within(const struct model_call *call, const struct candidate *candidate, uint64_t ms)
+{
 	uint64_t tokens = howmany(ms * provider_output_tokens_per_s(candidate->provider), MS_PER_S);
 
-	tokens = (tokens + budget->predicted_tokens) * budget->answer_count;
-	return add_nusd(price_tokens_nusd(call, candidate, budget->prompt_tokens, tokens), call->body.side.nusd);
+	return (tokens + call->budget.predicted_tokens) * call->budget.answer_count;
+}
+
+static int64_t most_within_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t ms)
+{
+	return add_nusd(
+		price_tokens_nusd(call, candidate, call->budget.prompt_tokens, tokens_within(call, candidate, ms)),
+		call->body.side.nusd);
 }
 
 /*
- * Records how fast a stream can spend its reservation, to bound what a crash loses. It skips calls whose cost does not
- * grow evenly with the output, such as those with free tokens or growing side calls.
+ * Returns the most that a stream has cost beyond `charged_nusd`. A token has at least one byte. A stream that shows its
+ * output may still hold a tool call back until that is whole, so its last silence counts.
  */
+static int64_t beyond_charge_nusd(const struct model_call *call, const struct attempt *attempt, int64_t charged_nusd)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct usage *usage = &attempt->usage;
+	const bool is_counted = attempt->notes.prompt_counted;
+	uint64_t since_ns = attempt_shows_output(attempt) ? call->stream.last_content_ns : attempt->started_ns;
+	uint64_t tokens = tokens_within(call, candidate, (request_now_ns(call->request) - since_ns) / NS_PER_MS + STOPPING_MS) +
+			  usage->reasoning_tokens + MAX(attempt->output_bytes, usage->completion_tokens);
+	uint64_t prompt_tokens = is_counted ? usage->prompt_tokens : call->budget.prompt_tokens;
+	int64_t most_nusd = MIN(price_most_nusd(call, candidate, prompt_tokens, call->budget.output_tokens),
+		add_nusd(price_tokens_nusd(call, candidate, prompt_tokens, tokens), call->body.side.nusd));
+
+	return most_nusd -
+	       (is_counted ? price_tokens_nusd(call, candidate, prompt_tokens, usage->completion_tokens) : charged_nusd);
+}
+
+/* Time on a GPU is charged exactly. */
+void unaccounted_keep(struct model_call *call, const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct charge *earlier = &call->bill.earlier;
+	struct charge *charge = &call->base.charge;
+	int64_t nusd = call->base.limits.key.ask.nusd - charge->cost.total_nusd - earlier->unaccounted_nusd;
+
+	if (call->budget.estimates || !candidate->most_nusd || !attempt->usage.estimated ||
+		attempt->usage.cost == USAGE_COST_REPORTED || hourly_applies(candidate->provider, candidate->model))
+		return;
+	if ((costs_by_time(call, attempt) || was_ended_by_provider(attempt)) && !call->body.side.growing &&
+		!attempt->long_answer)
+		nusd = MIN(nusd, beyond_charge_nusd(call, attempt, charge->cost.total_nusd - earlier->cost.total_nusd));
+	charge->unaccounted_nusd = earlier->unaccounted_nusd + MAX(nusd, 0);
+}
+
+/* Records how fast a stream can spend its reservation, to bound what a crash loses. */
 void unaccounted_begin_stream(struct model_call *call, const struct attempt *attempt)
 {
 	const struct limit_request *key = &call->base.limits.key;
@@ -44,8 +94,8 @@ void unaccounted_begin_stream(struct model_call *call, const struct attempt *att
 	int64_t reserved_nusd, whole_nusd, at_once_nusd, in_a_second_nusd;
 
 	unaccounted_end_stream(call);
-	if (!key->admitted || !key->ask.price_count || !candidate->most_nusd || !stops_when_cut(call, candidate) ||
-		key->ask.allowance || call->body.side.growing || hourly_applies(candidate->provider, candidate->model))
+	if (!key->admitted || !key->ask.price_count || !candidate->most_nusd || !costs_by_time(call, attempt) ||
+		key->ask.allowance || hourly_applies(candidate->provider, candidate->model))
 		return;
 	hosted = price_is_hosted(call, candidate);
 	reserved_nusd =

@@ -12,6 +12,7 @@
 #include "route/serve/model/billing/reservation.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/billing/service_tier.h"
+#include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
 #include "route/content/stored/idempotency.h"
 #include "route/serve/attempt/timeouts.h"
@@ -59,8 +60,8 @@ static void assume_asked_way(const struct model_call *call, struct attempt *atte
 static void estimate_usage(const struct model_call *call, struct attempt *attempt)
 {
 	assume_asked_way(call, attempt);
-	attempt_count_unfinished_usage(attempt);
 	use_earlier_count(call, attempt);
+	attempt_count_unfinished_usage(attempt);
 }
 
 void unfinished_charge(struct model_call *call, struct attempt *attempt)
@@ -70,6 +71,7 @@ void unfinished_charge(struct model_call *call, struct attempt *attempt)
 		prompt_guess_usage(call, attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt, &call->base.charge.cost, &call->base.receipt.items);
+	unaccounted_keep(call, attempt);
 }
 
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
@@ -193,12 +195,35 @@ static void keep_interim(struct model_call *call, struct attempt *attempt)
 	call_keep_interim(&call->base, &receipt, &charge);
 }
 
+/* The pauses grow by a sixteenth of the attempt's time, so a long call costs few more writes than a short one. */
+static void renew_interim(struct timer *timer)
+{
+	struct model_call *call = container_of(timer, struct model_call, bill.interim_timer);
+	const uint64_t now_ns = request_now_ns(call->request);
+	struct attempt *attempt;
+
+	if (request_postpones(call->request, timer) || !call_is_open(&call->base))
+		return;
+	attempt = call->attempts.latest;
+	if (!attempt || !attempt_is_running(attempt))
+		return;
+	if (attempt_may_be_billed(attempt))
+		keep_interim(call, attempt);
+	timer_arm(request_timers(call->request), timer, now_ns + MAX((now_ns - attempt->whole.begun_ns) / 16, NS_PER_S));
+}
+
 void unfinished_note_start(struct model_call *call, struct attempt *attempt)
 {
+	struct timer *timer = &call->bill.interim_timer;
+
 	attempt->whole.begun_ns = request_now_ns(call->request);
 	call->bill.interim_bytes = 0;
-	if (!api_traits[call->payload.api].counts)
-		keep_interim(call, attempt);
+	if (api_traits[call->payload.api].counts)
+		return;
+	keep_interim(call, attempt);
+	if (!timer_armed(timer))
+		timer_init(timer, renew_interim);
+	timer_arm(request_timers(call->request), timer, attempt->whole.begun_ns + 2 * NS_PER_S);
 }
 
 void unfinished_note_output(struct model_call *call, struct attempt *attempt)
@@ -220,9 +245,8 @@ void unfinished_note_pause(struct model_call *call)
 
 /*
  * A model that has sent nothing, and is not known to reason for minutes, gets only the usual timeouts, and a stop waits
- * for no call that is read on. A call that is in the way of others is ended after WAIT_IN_THE_WAY_NS, and its hidden
- * reasoning is booked at 100 tokens a second. A key or a person gets that three times in a row, and then once in eight
- * hours.
+ * for no call that is read on. A call that is in the way of others is ended after WAIT_IN_THE_WAY_NS. A key or a person
+ * gets that three times in a row, and then once in eight hours.
  */
 #define WAIT_MAX_NS (3600 * NS_PER_S)
 #define WAIT_IN_THE_WAY_NS (5 * NS_PER_S)
@@ -233,30 +257,53 @@ struct usage_wait {
 	struct timer timer;
 	struct model_call *call;
 	bool (*is_awaited)(const struct model_call *call);
-	uint64_t watched_until_ns;    /* 0: the timer ends the wait, and does not look for calls that wait */
-	uint64_t output_bytes;        /* of the attempt, when its client left */
-	_Atomic uint8_t *aside_count; /* its caller's; NULL: the call counts in its limits of concurrency */
-	bool is_over;                 /* the gateway hangs up */
-	bool ended;                   /* the call no longer needs the pin */
+	uint64_t begun_ns;
+	uint64_t written_tokens, unseen_tokens; /* of the attempt, when its client left */
+	_Atomic uint8_t *aside_count;           /* its caller's; NULL: the call counts in its limits of concurrency */
+	_Atomic int64_t *abandoned_nusd; /* what such calls hold of its tightest account; NULL: it never gives way */
+	int64_t held_nusd;               /* its own part of that */
+	bool is_due;                     /* the timer ends the wait */
+	bool is_over;                    /* the gateway hangs up */
+	bool ended;                      /* the call no longer needs the pin */
 };
 
 /*
- * Whether to hang up for calls that wait for this one's money. Both together could cost two worst cases, so it cannot
- * be read on beside them. An estimate may be far too low, and here the caller can bring it about, so it has a ration.
+ * Whether to hang up for calls that wait for money, since abandoned calls hold over half of it. A node of a cluster sees
+ * only its own part of those. An estimate may be far too low, and here the caller can bring it about, so it has a ration.
  */
-static bool gives_way(struct usage_wait *wait)
+static bool gives_way(const struct usage_wait *wait)
 {
-	enum { RATION_S = 8 * 3600, RATION_BURST = 3, UNSEEN_BYTES_PER_S = 100 * USAGE_BYTES_PER_TOKEN };
+	enum { RATION_S = 8 * 3600, RATION_BURST = 3 };
 	struct model_call *call = wait->call;
-	struct attempt *attempt = call->attempts.latest;
-	uint64_t took_s = (request_now_ns(call->request) - attempt->whole.begun_ns) / NS_PER_S;
+	const int parts = call->request->settings->cluster.enabled ? 8 : 2;
 
-	if (call->base.step != CALL_AWAIT || !attempt_is_running(attempt) || !wait->is_awaited(call) ||
-		!call_take_ration(call, call_first_shard(&call->base)->models->hang_ups_paid_s, RATION_S, RATION_BURST))
+	return wait->abandoned_nusd && request_now_ns(call->request) >= wait->begun_ns + WAIT_IN_THE_WAY_NS &&
+	       *wait->abandoned_nusd > reservation_room(call, call->attempts.latest->candidate).idle_nusd / parts &&
+	       wait->is_awaited(call) &&
+	       call_take_ration(call, call_first_shard(&call->base)->models->hang_ups_paid_s, RATION_S, RATION_BURST);
+}
+
+static bool goes_on(const struct usage_wait *wait)
+{
+	const struct model_call *call = wait->call;
+	const struct attempt *attempt = call->attempts.latest;
+
+	if (wait->is_due || request_now_ns(call->request) >= wait->begun_ns + WAIT_MAX_NS)
 		return false;
-	if (!attempt_shows_output(attempt))
-		attempt->output_bytes = MAX(attempt->output_bytes, took_s * UNSEEN_BYTES_PER_S);
-	return true;
+	if (call->base.step != CALL_AWAIT || !attempt_is_running(attempt))
+		return true;
+	if (attempt_stops_when_cut(attempt) && !call_is_followed(call) &&
+		!unfinished_is_worth_waiting(call, attempt))
+		return false;
+	return !gives_way(wait);
+}
+
+static void watch_wait(struct usage_wait *wait)
+{
+	const uint64_t now_ns = request_now_ns(wait->call->request);
+
+	timer_arm(request_timers(wait->call->request), &wait->timer,
+		now_ns + (now_ns < wait->begun_ns + WAIT_IN_THE_WAY_NS ? NS_PER_S / 8 : NS_PER_S));
 }
 
 /* Ends the wait for an attempt's usage. Runs from a timer, since interrupting or unpinning may free the call. */
@@ -267,10 +314,13 @@ static void end_wait(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
-	if (request_now_ns(call->request) < wait->watched_until_ns && !gives_way(wait)) {
-		timer_arm(request_timers(call->request), timer, request_now_ns(call->request) + NS_PER_S);
+	if (goes_on(wait)) {
+		watch_wait(wait);
 		return;
 	}
+	if (wait->abandoned_nusd)
+		*wait->abandoned_nusd -= wait->held_nusd;
+	wait->abandoned_nusd = nullptr;
 	if (!wait->ended) { /* a call that has its usage ends by itself */
 		wait->is_over = true;
 		if (call->base.step == CALL_AWAIT)
@@ -285,12 +335,15 @@ static void end_wait(struct timer *timer)
 
 static void end_wait_soon(struct usage_wait *wait)
 {
-	wait->watched_until_ns = 0;
+	wait->is_due = true;
 	timer_arm(request_timers(wait->call->request), &wait->timer, request_now_ns(wait->call->request));
 }
 
 void unfinished_end(struct model_call *call)
 {
+	timer_disarm(request_timers(call->request), &call->bill.interim_timer);
+	if (!call->body.usage_wait)
+		return;
 	call->body.usage_wait->ended = true;
 	end_wait_soon(call->body.usage_wait);
 }
@@ -316,20 +369,6 @@ static bool is_paid_by_the_token(const struct candidate *candidate)
 
 	return price->known && (price->input_pusd || price->output_pusd || candidate->most_nusd) &&
 	       !hourly_applies(candidate->provider, candidate->model);
-}
-
-/* False also where nothing tells. */
-static bool is_known_to_reason(const struct attempt *attempt)
-{
-	const struct model_traits *traits = &attempt->candidate->deployment->traits;
-
-	if (attempt->notes.reasoning_off)
-		return false;
-	if (traits->reasons_beyond_limit)
-		return true;
-	if (traits->thinking == THINKING_UNKNOWN)
-		return candidate_reasons_for_minutes(attempt->candidate);
-	return traits->thinking != THINKING_NEVER;
 }
 
 void unfinished_look_for_files(struct model_call *call)
@@ -377,16 +416,39 @@ static int64_t usage_nusd(const struct model_call *call, const struct attempt *a
 	return price_charge(cost_own_price(attempt), &usage, call->request->received_wall_ns, 0).total_nusd;
 }
 
-/* Whether the output that nobody reads has so far cost less than what is in doubt about the prompt. */
+/* Without a budget, a model of which nothing is known gets no such doubt: it may be on a server of one's own. */
+static bool may_have_reasoned(const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+
+	return !attempt_shows_output(attempt) &&
+	       (candidate->most_nusd || candidate->deployment->traits.thinking != THINKING_UNKNOWN ||
+		       candidate_reasons_for_minutes(candidate));
+}
+
+/*
+ * Whether the output that nobody reads has so far cost less than an estimate could be wrong: by the doubted prompt, and
+ * by half of the output that was unseen when the client left. Where output may be unseen, that is at least a second's
+ * worth, for a second. A response in the background never had a reader.
+ */
 static bool is_doubt_dearer(const struct model_call *call, const struct attempt *attempt)
 {
+	enum { SECOND_TOKENS = 50 };
 	const struct usage_wait *wait = call->body.usage_wait;
-	uint64_t unread_bytes = call->background ? attempt->output_bytes : 0;
+	const uint64_t written_tokens = attempt_written_tokens(attempt);
+	uint64_t unseen_tokens = attempt_unseen_tokens(attempt), unread_tokens = call->background ? written_tokens : 0;
 
-	if (wait)
-		unread_bytes = attempt->output_bytes - MIN(wait->output_bytes, attempt->output_bytes);
-	return usage_nusd(call, attempt, (struct usage){.completion_tokens = unread_bytes / USAGE_BYTES_PER_TOKEN}) <
-	       usage_nusd(call, attempt, (struct usage){.prompt_tokens = doubted_tokens(call, attempt)});
+	if (wait) {
+		unread_tokens = written_tokens - MIN(wait->written_tokens, written_tokens);
+		unseen_tokens = MIN(unseen_tokens, wait->unseen_tokens);
+	}
+	if (may_have_reasoned(attempt) && unread_tokens < SECOND_TOKENS &&
+		(wait ? request_now_ns(call->request) < wait->begun_ns + NS_PER_S : !call->background))
+		return true;
+	return usage_nusd(call, attempt, (struct usage){.completion_tokens = unread_tokens}) <
+	       usage_nusd(call, attempt,
+		       (struct usage){
+			       .prompt_tokens = doubted_tokens(call, attempt), .completion_tokens = unseen_tokens / 2});
 }
 
 static bool exact_limit_pays(const struct model_call *call, const struct candidate *candidate)
@@ -396,8 +458,9 @@ static bool exact_limit_pays(const struct model_call *call, const struct candida
 }
 
 /*
- * Whether to read on for the usage after the client has left. A stream is cut only where that saves money and leaves
- * little doubt about its cost. Speech is priced by its request, and translated embeddings would send further requests.
+ * Whether to read on for the usage after the client has left. That is free where the provider bills on. An exact limit
+ * would keep more as unaccounted than the further output costs. Speech is priced by its request, and translated
+ * embeddings would send further requests.
  */
 bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {
@@ -410,13 +473,8 @@ bool unfinished_is_worth_waiting(const struct model_call *call, const struct att
 		return false;
 	if (payload_wants_binary(payload) || payload->upload || (attempt->vectors && attempt->translates))
 		return false;
-	if (attempt_has_finished(attempt) || candidate->provider->streams.ignore_hang_up ||
-		exact_limit_pays(call, candidate))
-		return true;
-	if (payload->stream && !candidate->most_nusd && is_small(call) && !is_known_to_reason(attempt) &&
-		!payload_wants_images(payload))
-		return false; /* little is at stake, and it may be a server of one's own */
-	return !attempt_shows_output(attempt) || is_doubt_dearer(call, attempt);
+	return attempt_has_finished(attempt) || !attempt_stops_when_cut(attempt) || exact_limit_pays(call, candidate) ||
+	       is_doubt_dearer(call, attempt);
 }
 
 void unfinished_look_again(struct model_call *call, const struct attempt *attempt)
@@ -445,29 +503,39 @@ static bool has_room(const struct model_call *call)
 	return count < WORKSPACE_WAITS_MAX && bytes < WORKSPACE_BYTES_MAX;
 }
 
-/* Whether no call like this one fits beside it. An exact limit needs the count, and a retry may want the response. */
-static bool fills_budget(const struct model_call *call)
+/* Counts the reservation as an abandoned call's. Accounts may share a slot, and then give way a little sooner. */
+static void count_as_abandoned(struct model_call *call, struct usage_wait *wait)
 {
-	return call->budget.estimates && !unfinished_keeps_replay(call) &&
-	       call->base.limits.key.ask.nusd > reservation_room(call, call->attempts.latest->candidate).idle_nusd / 2;
+	const struct budget_scope *tightest = reservation_room(call, call->attempts.latest->candidate).tightest;
+	uint64_t account;
+
+	if (!tightest && !call_run_has_budget(&call->base))
+		return;
+	account = tightest ? (uintptr_t)tightest->meter : call_run_hash(&call->base);
+	wait->abandoned_nusd = &call_first_shard(&call->base)->models->abandoned_nusd[account % (MODEL_CALLER_SLOTS - 3)];
+	wait->held_nusd = call->base.limits.key.ask.nusd;
+	*wait->abandoned_nusd += wait->held_nusd;
 }
 
 static bool begin_wait(struct model_call *call, bool (*is_awaited)(const struct model_call *call))
 {
-	const uint64_t now_ns = request_now_ns(call->request);
 	struct usage_wait *wait = has_room(call) ? arena_alloc(&call->request->arena, sizeof(*wait)) : NULL;
 
 	if (!wait)
 		return false;
-	*wait = (struct usage_wait){
-		.call = call, .is_awaited = is_awaited, .output_bytes = call->attempts.latest->output_bytes};
+	*wait = (struct usage_wait){.call = call,
+		.is_awaited = is_awaited,
+		.begun_ns = request_now_ns(call->request),
+		.written_tokens = attempt_written_tokens(call->attempts.latest),
+		.unseen_tokens = attempt_unseen_tokens(call->attempts.latest)};
 	list_init(&wait->link);
 	list_append(&call->shard->usage_waits, &wait->link);
 	timer_init(&wait->timer, end_wait);
 	call->body.usage_wait = wait;
-	wait->watched_until_ns = fills_budget(call) ? now_ns + WAIT_MAX_NS : 0;
-	timer_arm(request_timers(call->request), &wait->timer,
-		now_ns + (wait->watched_until_ns ? WAIT_IN_THE_WAY_NS : WAIT_MAX_NS));
+	/* An exact limit needs the count, and a retry may want the response. */
+	if (call->budget.estimates && !unfinished_keeps_replay(call))
+		count_as_abandoned(call, wait);
+	watch_wait(wait);
 	http_pin(call->request->http);
 	if (call->base.idempotency && call->payload.stream) /* it is not kept, so a retry need not wait for it */
 		idempotency_close(call->base.idempotency);

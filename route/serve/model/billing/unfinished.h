@@ -1,7 +1,7 @@
 /*
  * What is paid for an attempt whose response does not reach its client. A provider bills such a request all the same.
- * The call reads on for the provider's usage, for up to an hour, unless hanging up stops the bill and leaves little
- * doubt about it. A call that ends without that usage pays an estimate.
+ * The call reads on for the provider's usage, until the further output has cost more than an estimate could be wrong.
+ * A call that ends without that usage pays the estimate.
  */
 #ifndef ROUTE_SERVE_MODEL_BILLING_UNFINISHED_H
 #define ROUTE_SERVE_MODEL_BILLING_UNFINISHED_H
@@ -23,7 +23,7 @@ void unfinished_leave_uncharged(struct model_call *call, const struct attempt *a
 
 /*
  * These keep the estimate that the call is charged if the process dies (route/serve/call/interim.h): before an attempt
- * starts, when its output has reached call->bill.interim_bytes, and when no attempt runs.
+ * starts, when its output has reached call->bill.interim_bytes, and when no attempt runs. Time adds to it too.
  */
 void unfinished_note_start(struct model_call *call, struct attempt *attempt);
 void unfinished_note_output(struct model_call *call, struct attempt *attempt);
@@ -53,7 +53,7 @@ enum call_step unfinished_take_usage(struct model_call *call);
 /* Whether the call has waited, and keeps its response for a retry with its Idempotency-Key. It then ends as served. */
 bool unfinished_keeps_replay(const struct model_call *call);
 
-/* Ends the wait for usage, at the end of a call that has waited. */
+/* Stops the timers of the estimate and of the wait for usage. Call it at the end of every call. */
 void unfinished_end(struct model_call *call);
 
 /* Whether an attempt that nobody wants any more has to run to its end, for its usage. */

@@ -241,6 +241,15 @@ static bool fits_when_idle(const struct model_call *call, int64_t idle_nusd)
 	return false;
 }
 
+/* Whether the call fits the last hundredth of an account whose other money is reserved. No call waits for that part. */
+static bool fits_last_hundredth(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct budget_room room = reservation_room(call, candidate);
+
+	return room.left_nusd <= room.idle_nusd - budget_nearly_all_nusd(room.idle_nusd) &&
+	       wanted_nusd(call, candidate) <= room.left_nusd;
+}
+
 /* A call that costs nothing does not wait, and neither does one that is going to be refused. */
 enum call_step money_keep_behind(struct model_call *call)
 {
@@ -251,7 +260,8 @@ enum call_step money_keep_behind(struct model_call *call)
 	if (!call_busy_queue(call) && !(CONFIG(CLUSTER) && lone_waits_of(call) &&
 					      lone_waits_exist(lone_waits_of(call), request_now_ns(call->request))))
 		return CALL_NEXT;
-	if (call->base.limits.key.ask.nusd && call_may_queue_for_money(call) && fits_when_idle(call, INT64_MAX))
+	if (call->base.limits.key.ask.nusd && call_may_queue_for_money(call) && fits_when_idle(call, INT64_MAX) &&
+		!fits_last_hundredth(call, first))
 		count = money_lines(call, lines);
 	for (unsigned i = 1; i < count; i += 2) {
 		bool is_taken = capacity_money_is_taken(call, lines[i]);

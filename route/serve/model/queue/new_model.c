@@ -7,8 +7,6 @@
 
 #include "core/clock.h"
 #include "core/glob.h"
-#include "route/control/tenancy/tenant_index.h"
-#include "route/serve/request/authenticate.h"
 
 #define POLL_NS (50 * NS_PER_MS)
 #define WAIT_MAX_NS (10 * NS_PER_S) /* one provider may take half of it */
@@ -56,34 +54,13 @@ static bool has_arrived(const struct model_call *call)
 	return model_index_find(call->request->worker->snapshot->shared->model_index, call->model_name) != NULL;
 }
 
-/*
- * Moves the call to the present configuration. What the call has taken from the earlier settings stays valid, since it
- * keeps them too.
- */
-static void take_current_settings(struct model_call *call)
-{
-	struct request *request = call->request;
-
-	call->body.list_wait->earlier = request->shard_snapshot;
-	request->shard_snapshot = shard_snapshot_borrow(request->worker->snapshot);
-	request->snapshot = request->shard_snapshot->shared;
-	request->settings = request->snapshot->settings;
-	request_set_key(
-		request, tenant_index_item(request->snapshot->keys, TENANT_KEY, slice_of_string(request->key->id)));
-}
-
 /* Resumes a call that has waited for its model, and parses its body again. Other calls have used the view meanwhile. */
 static enum call_step go_on(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (has_arrived(call)) {
-		if (changes_concern(call))
-			return call_refuse(base,
-				api_error_overloaded(SLICE("settings_changed"),
-					SLICE("The settings changed while this request waited for its model. Try again.")));
-		take_current_settings(call);
-	}
+	if (has_arrived(call) && wait_take_settings(call) == CALL_REFUSE)
+		return CALL_REFUSE;
 	return payload_view(&call->payload) < 0 ? call_refuse_memory(base) : call->body.list_wait->then(base);
 }
 

@@ -12,6 +12,7 @@ call_step_function step_queue, step_queue_woken;
 void wait_begin_call(struct model_call *call, const struct candidate *candidate); /* NULL: the response is cached */
 void wait_end(struct model_call *call);                                           /* these two need call->wait */
 void wait_drain(struct model_shard *shard);
+enum call_step wait_take_settings(struct model_call *call); /* the present ones: CALL_NEXT or CALL_REFUSE */
 
 /* limits.c */
 call_step_function step_model_limit_key;
@@ -29,9 +30,6 @@ void money_end_wait(struct model_call *call);                /* needs call->wait
 void money_skip_prices(struct call *base, unsigned count);   /* model_skip_prices() for a call that can wait */
 enum call_step money_wait_for_rest(struct model_call *call, const struct candidate *candidate);
 enum call_step money_wait_or_refuse(struct model_call *call); /* for a call that no rate limit has refused */
-
-/* changes.c: whether the current settings might refuse what those of the call's start allow. */
-bool changes_concern(const struct model_call *call);
 
 /* new_model.c: whether a provider's next list may have the call's unknown model, and the wait for that list. */
 bool new_model_is_possible(const struct model_call *call);

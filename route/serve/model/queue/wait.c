@@ -3,6 +3,7 @@
 
 #include "core/seeded_hash.h"
 #include "route/content/stored/conversation.h"
+#include "route/serve/call/changes.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/response/response.h"
@@ -327,12 +328,39 @@ static void start_over(struct model_call *call)
 	capacity_forget(call);
 }
 
+enum call_step wait_take_settings(struct model_call *call)
+{
+	struct earlier_settings *earlier;
+
+	if (call->request->shard_snapshot == call->request->worker->snapshot)
+		return CALL_NEXT;
+	earlier = arena_alloc(&call->request->arena, sizeof(*earlier));
+	if (!earlier)
+		return call_refuse_memory(&call->base);
+	*earlier = (struct earlier_settings){.next = call->body.earlier_settings};
+	call->body.earlier_settings = earlier;
+	if (!call_is_cached(call)) /* its plan chooses again */
+		call->choice = (struct call_choice){.place = call->choice.place};
+	return changes_take(&call->base, &earlier->snapshot);
+}
+
+/* Once a new day has begun in one of its budgets, the call counts as one of that day. */
+static void follow_midnight(struct call *call)
+{
+	const struct limit_subject *subject = call->limits.key.subject;
+	const uint64_t wall_ns = MAX(shard_wall_ns(call->request->worker->shard), call_wall_ns(call));
+
+	for (unsigned i = 0; subject && i < subject->budget_count; i++)
+		if (budget_day(subject->budgets[i].meter, BUDGET_DAILY, budget_moment(wall_ns)) !=
+			budget_day(subject->budgets[i].meter, BUDGET_DAILY, call_moment(call)))
+			call->postponed_ns = wall_ns - call->request->received_wall_ns;
+}
+
 static enum call_step try_again(struct model_call *call)
 {
-	if (changes_concern(call))
-		return call_refuse(
-			&call->base, api_error_overloaded(SLICE("settings_changed"),
-					     SLICE("The settings changed while this request waited. Try again.")));
+	follow_midnight(&call->base);
+	if (wait_take_settings(call) == CALL_REFUSE)
+		return CALL_REFUSE;
 	start_over(call);
 	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
 }

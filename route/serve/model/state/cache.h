@@ -49,6 +49,11 @@ static inline bool call_is_cached(const struct model_call *call)
 	return call->cache && call->cache->status != CACHE_MISS;
 }
 
+static inline bool call_is_followed(const struct model_call *call)
+{
+	return call->cache && call->cache->flight && call->cache->flight->follower_count;
+}
+
 static inline struct slice call_cache_status(const struct model_call *call)
 {
 	return call->cache ? slice_of_string(cache_status_name(call->cache->status)) : SLICE("bypass");

@@ -33,12 +33,13 @@ void model_call_free(struct request *request)
 	struct model_call *call = request_handler(request, HANDLER_MODEL_CALL);
 
 	assert(!timer_armed(&call->stream.keepalive_timer) && !timer_armed(&call->attempts.hedge_timer));
-	assert(!timer_armed(&call->body.forget_timer));
+	assert(!timer_armed(&call->body.forget_timer) && !timer_armed(&call->bill.interim_timer));
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
 	call_fini(&call->base);
-	if (call->body.list_wait && call->body.list_wait->earlier)
-		shard_snapshot_give(call->body.list_wait->earlier);
+	for (const struct earlier_settings *earlier = call->body.earlier_settings; earlier; earlier = earlier->next)
+		if (earlier->snapshot)
+			shard_snapshot_give(earlier->snapshot);
 	freelist_give(&call->shard->spare_calls, call);
 }
 

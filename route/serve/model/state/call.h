@@ -37,7 +37,12 @@ struct list_wait {
 	call_step_function *then;
 	struct timer poll;
 	uint64_t round_count, deadline_ns;
-	struct shard_snapshot *earlier; /* a reference to the one that the call began with; NULL: it still has that */
+};
+
+/* Settings that a call had before it waited, and into which it may still point: queue/wait.c. */
+struct earlier_settings {
+	struct earlier_settings *next;
+	struct shard_snapshot *snapshot; /* a reference; may be NULL */
 };
 
 struct model_body {
@@ -45,6 +50,7 @@ struct model_body {
 	struct timer forget_timer;     /* frees the body of a long stream: read.c */
 	const char *user;              /* the end user that it names; NULL: none. intake/user.c */
 	struct list_wait *list_wait;   /* NULL: it has not waited for a list of models */
+	struct earlier_settings *earlier_settings;
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;
@@ -167,6 +173,7 @@ struct client_stream {
 struct call_bill {
 	struct charge earlier;       /* for attempts that lost a hedge or were continued */
 	uint64_t interim_bytes;      /* of output, at which its interim receipt is written anew: unfinished.h */
+	struct timer interim_timer;  /* does that for output that is not seen */
 	struct budget_stream stream; /* what a crash need not hold: unaccounted.h */
 	struct slice summary;        /* as written into a non-streamed response */
 	struct {

@@ -42,6 +42,7 @@ struct model_shard {
 	_Atomic uint32_t doubts_paid_s[MODEL_CALLER_SLOTS];   /* billing/limits.c */
 	_Atomic uint32_t hang_ups_paid_s[MODEL_CALLER_SLOTS]; /* billing/unfinished.c */
 	_Atomic uint8_t aside_counts[MODEL_CALLER_SLOTS];     /* billing/unfinished.c */
+	_Atomic int64_t abandoned_nusd[MODEL_CALLER_SLOTS];   /* likewise, but by account */
 };
 
 #endif

@@ -52,7 +52,8 @@ static void sweep(const char *path, const char *key, const char *headers, const 
 
 SPEC(memory_runs_out_in_a_whole_answer)
 {
-	sweep(CHAT_PATH, "rich", IDEMPOTENT "x-gateway-tags: job=night\n", CHAT("first"), ANSWER("Hello"), "");
+	sweep(CHAT_PATH, "rich", IDEMPOTENT "x-gateway-tags: job=night\n", CHAT_WITH("first", ",\"max_tokens\":300"),
+		ANSWER("Hello"), "");
 }
 
 SPEC(memory_runs_out_in_a_stream)
@@ -64,7 +65,7 @@ SPEC(memory_runs_out_in_a_stream)
 
 SPEC(memory_runs_out_in_a_session)
 {
-	sweep("/api/p/talk", "rich", "", INPUT, ANSWER("Hello"), "");
+	sweep("/api/p/talk", "capped", "", INPUT, ANSWER("Hello"), "");
 }
 
 SPEC(memory_runs_out_in_a_translated_answer)

@@ -156,7 +156,7 @@ const inTheWay = {
     await world.pass(6);
     assert.equal((await asked).status, 200);
     await until(() => stopped.destroyed, "the gateway hangs up");
-    account.billUsd += usdOf(2 * PAGE_TOKENS, 6 * 80);
+    account.billUsd += usdOf(2 * PAGE_TOKENS, 6 * 55);
     await judge(world, account);
   },
 

@@ -162,7 +162,7 @@ const cut = {
     assert.deepEqual([receipts[0].status, receipts[0].error.code], [499, "cancelled"]);
   },
 
-  async "a call that a timeout ends, or whose connection breaks, is marked incomplete and holds nothing"(world) {
+  async "a call that a timeout ends, or whose connection breaks, is marked incomplete, and the rest of its bill is held"(world) {
     const endings = [
       ["hasty", false, () => {}],
       ["hasty", true, () => {}],
@@ -181,7 +181,7 @@ const cut = {
     }
   },
 
-  async "nor do calls that outlast a drain, after the next start"(world) {
+  async "so are calls that outlast a drain, after the next start"(world) {
     const account = await openAccount(world, 1),
       body = { model: "thinker", max_completion_tokens: 30000 };
     await world.answer((call, response) => (thinkInVain(account, call.body, 30000), response));

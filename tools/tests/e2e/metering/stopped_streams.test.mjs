@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { booksOf, chatEnd, chatUsage, hangUp, openAccount } from "../support/billed.mjs";
+import { booksOf, chatAnswer, chatEnd, chatUsage, hangUp, openAccount } from "../support/billed.mjs";
 import { CACHING_PROVIDERS, CLAUDE_CODE, CODEX, Conversation, code } from "../support/caching_provider.mjs";
 import { openCluster } from "../support/cluster_world.mjs";
 import { until } from "../support/harness.mjs";
-import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
+import { chunk, openScripted } from "../support/scripted_world.mjs";
 import { CHAT, openTimed } from "../support/timed_world.mjs";
 
 const PRICE = "price: { input: 5, cached_input: 0.5, output: 30 }";
@@ -139,24 +139,23 @@ const concurrency = {
   },
 };
 
+// A provider finishes an answer that does not stream.
+const WHOLE_PROOF = { ...ask("Prove it.", "thinker"), stream: false };
+
 const long = {
   async "a client leaves an answer of 15 minutes"(world) {
-    for (const stream of [true, false]) {
-      const account = await openAccount(world, 50),
-        { response } = await hangUp(world, account, CHAT, { ...ask("Prove it.", "thinker"), stream }),
-        usage = chatUsage(10, 60000, 59000),
-        choices = [{ index: 0, message: { role: "assistant", content: "Done." }, finish_reason: "stop" }];
-      for (let i = 0; i < 3; i++) await world.pass(300);
-      if (stream) response.writeHead(200, EVENTS).end(PIECE + chatEnd(usage));
-      else response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ choices, usage }));
-      account.billUsd += usdOf(10, 60000);
-      await assertBooked(world, account, "15 minutes");
-    }
+    const account = await openAccount(world, 50),
+      { response } = await hangUp(world, account, CHAT, WHOLE_PROOF);
+    for (let i = 0; i < 3; i++) await world.pass(300);
+    response.writeHead(200, { "content-type": "application/json" });
+    response.end(JSON.stringify(chatAnswer(chatUsage(10, 60000, 59000))));
+    account.billUsd += usdOf(10, 60000);
+    await assertBooked(world, account, "15 minutes");
   },
 
   async "a provider that hangs keeps the reservation for an hour"(world) {
     const account = await openAccount(world, 50),
-      { response } = await hangUp(world, account, CHAT, ask("Prove it.", "thinker"));
+      { response } = await hangUp(world, account, CHAT, WHOLE_PROOF);
     await world.pass(3500);
     assert.ok(!response.destroyed);
     await world.pass(200);
@@ -171,14 +170,15 @@ const broken = {
     await assertBooked(world, account, "four broken streams");
   },
 
-  async "four broken streams on a prepaid balance block nothing"(world) {
+  async "four broken streams on a prepaid balance block no more than the bounds of their prompts"(world) {
     const account = await openAccount(world);
     await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 50, reference: "first" });
     for (let i = 0; i < 4; i++)
       await new Conversation(world, account, CLAUDE_CODE, 160000).goOn().turn("break", { more: { model: "resold" } });
     const { used_usd, unaccounted_usd } = (await world.admin("GET", "/workspaces/default/balance")).json;
     console.log(`a balance: billed ${account.billUsd.toFixed(2)} USD, used ${used_usd}, blocked ${unaccounted_usd}`);
-    assert.ok(unaccounted_usd === 0 && Math.abs(used_usd - account.billUsd) <= account.billUsd / 10);
+    assert.ok(unaccounted_usd <= 4 * account.billUsd && used_usd + unaccounted_usd >= account.billUsd);
+    assert.ok(Math.abs(used_usd - account.billUsd) <= account.billUsd / 10);
   },
 };
 

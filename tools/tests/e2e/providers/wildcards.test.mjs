@@ -383,8 +383,8 @@ const released = {
   async "a key that is narrowed or revoked during the wait is not served"(world) {
     for (const [method, change, code] of [
       ["PATCH", { models: ["local/*"] }, /model_not_allowed/],
-      ["PATCH", { budget: { daily_usd: 0.01 } }, /settings_changed/],
-      ["DELETE", undefined, /revoked_api_key|settings_changed/],
+      ["PATCH", { budget: { daily_usd: 0 } }, /budget_exceeded|price_unknown/],
+      ["DELETE", undefined, /revoked_api_key/],
     ]) {
       const { id, secret } = await newKey(world),
         name = `gpt-${id.toLowerCase()}`;

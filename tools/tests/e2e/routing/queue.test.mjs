@@ -324,33 +324,22 @@ const rules = {
     await waitsInOrder(secret, "narrow")(world);
   },
 
-  async "no call is sent under settings that might refuse it now, and other changes leave it alone"(world) {
+  async "a call is sent, or refused, as the present settings say"(world) {
+    const served = [200, undefined];
     const changes = [
-      [[200, undefined], (config) => config.replace("queue_weight: 3", "queue_weight: 4")],
-      [[503, "settings_changed"], (config) => config.replace("secret: b }", "secret: b, models: [open] }")],
-      [
-        [503, "settings_changed"],
-        (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 0.01 } }"),
-      ],
-      [
-        [503, "settings_changed"],
-        (config) => config.replace("routing: { ", "routing: { blocked_providers: [narrow], "),
-      ],
+      [served, (config) => config.replace("queue_weight: 3", "queue_weight: 4")],
+      [[403, "model_not_allowed"], (config) => config.replace("secret: b }", "secret: b, models: [open] }")],
+      [[402, "budget_exceeded"], (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 0 } }")],
+      [served, (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 100 } }")],
+      [[503, "no_deployment"], (config) => config.replace("routing: { ", "routing: { blocked_providers: [narrow], ")],
       [[503, "settings_changed"], (config) => `${config}guardrails: { deny_patterns: [hello] }\n`],
-      [
-        [503, "settings_changed"],
-        (config) => config.replaceAll("provider: narrow", "provider: open").replace(/.*name: narrow.*\n/, ""),
-      ],
-      [[503, "settings_changed"], (config) => config.replace("api_key: first", "api_key: second")],
-      [[503, "settings_changed"], (config) => config.replace(/(name: narrow.*?)\/v1/, "$1/v2")],
-      [[200, undefined], (config) => config.replace("secret: b }", "secret: b, models: [narrow] }")],
-      [
-        [503, "settings_changed"],
-        (config) => config.replace("secret: b }", "secret: b, models: [narrow] }"),
-        { models: ["backed"] },
-      ],
+      [served, (config) => config.replaceAll("provider: narrow", "provider: open").replace(/.*name: narrow.*\n/, "")],
+      [served, (config) => config.replace("api_key: first", "api_key: second"), {}, { secret: "second" }],
+      [served, (config) => config.replace(/(name: narrow.*?)\/v1/, "$1/v2"), {}, { path: "/v2/chat/completions" }],
+      [served, (config) => config.replace("secret: b }", "secret: b, models: [narrow] }")],
+      [served, (config) => config.replace("secret: b }", "secret: b, models: [narrow] }"), { models: ["backed"] }],
     ];
-    for (const [expected, change, more] of changes) {
+    for (const [expected, change, more, sent = {}] of changes) {
       const release = await occupy(world, "a", "narrow");
       const [answer] = await line(world, [["b", "narrow", more]]);
       await world.gateway.reload(change(world.config));
@@ -360,11 +349,12 @@ const rules = {
         [...expected, expected[0] === 200 ? 2 : 1],
         `${change}`,
       );
+      assert.partialDeepStrictEqual(world.calls.at(-1), sent);
       await world.gateway.reload(world.config);
     }
   },
 
-  async "nor for a person whose own settings have changed"(world) {
+  async "no call is sent for a person who has got a first budget, or was disabled"(world) {
     await world.gateway.reload(
       world.config.replace("workspaces:\n", "$&  - { id: default, users: { from_body: true } }\n"),
     );

@@ -215,6 +215,6 @@ export const openWorld = (build, fileSystem, memoryMib) =>
 export const openClusterWorld = (build, fileSystem) =>
   openWith({ fileSystem }, async (world) => {
     const config = ({ name, port, data }) => configuration(world, 0, { port, data: name === "n1" ? world.data : data });
-    world.cluster = await openCluster(build, { nodes: 3, voters: true, config });
+    world.cluster = await openCluster(build, { nodes: 3, voters: true, config, cluster: { lease_wait_ms: 2000 } });
     [world.node] = world.cluster.nodes;
   });

@@ -39,7 +39,8 @@ export async function booksOf(world, account) {
   };
 }
 
-// The receipts are within the budget, and nothing is held. They equal the bill unless one is incomplete.
+// The receipts are within the budget. They equal the bill unless one is incomplete, and only then an exact limit holds
+// money, which covers the rest of the bill.
 // Then the complete ones still do not exceed it, and estimates are near it. They may lack only `unseenUsd`: what the
 // provider billed for output that it never sent, or for a request that it dropped without a response.
 export async function judge(world, account) {
@@ -47,7 +48,9 @@ export async function judge(world, account) {
     { billUsd, budgetUsd } = account;
   const told = `billed ${billUsd.toFixed(4)} of ${budgetUsd} USD; receipts ${books.receiptsUsd.toFixed(4)}, unaccounted ${books.heldUsd}`;
   books.exact = !books.receipts.some(({ cost }) => cost.incomplete);
-  assert.ok(billUsd > 0 && books.receiptsUsd <= (budgetUsd ?? Infinity) && books.heldUsd === 0, told);
+  assert.ok(billUsd > 0 && books.receiptsUsd <= (budgetUsd ?? Infinity), told);
+  const mayHold = !books.exact && world.config?.includes("reservations: worst_case");
+  assert.ok(books.heldUsd === 0 || (mayHold && billUsd <= books.receiptsUsd + books.heldUsd + 1e-9), told);
   const completeUsd = books.receipts.reduce((sum, { cost }) => sum + (cost.incomplete ? 0 : cost.total_usd), 0);
   assert.ok(near(billUsd, completeUsd) || (!books.exact && completeUsd < billUsd), `${told}, complete ${completeUsd}`);
   const estimatedUsd = books.receiptsUsd - completeUsd,

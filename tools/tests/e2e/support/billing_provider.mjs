@@ -188,9 +188,11 @@ export async function openBillingWithClock(build) {
   clock.set(offsetS);
   const env = { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" },
     world = await openBilling(build, null, 1, { env, shards: 1 });
+  world.nowS = () => Date.now() / 1000 + offsetS;
+  world.step = (seconds) => clock.set((offsetS += seconds));
   // Each look at the queue wakes the only shard, which then runs its due timers.
   world.pass = async (seconds, waitingCount) => {
-    clock.set((offsetS += seconds));
+    world.step(seconds);
     for (let i = 0; i < 3; i++)
       await until(async () => (await world.waitingCount()) === waitingCount, `${waitingCount} calls wait`);
   };
