@@ -296,8 +296,8 @@ static void check_unaccounted(struct scenario *s, const struct account *account,
 			account->name, (long long)sums->billed_nusd, (long long)sums->booked_nusd,
 			(long long)account->unaccounted_nusd, (long long)sums->allowed_nusd);
 	if (account->unaccounted_nusd && !s->terms.crashes && !has_incomplete_receipt(s))
-		scenario_break(s, "only a call without its count leaves unaccounted money", "%s has %lld nano-USD unaccounted",
-			account->name, (long long)account->unaccounted_nusd);
+		scenario_break(s, "only a call without its count leaves unaccounted money",
+			"%s has %lld nano-USD unaccounted", account->name, (long long)account->unaccounted_nusd);
 }
 
 static void check_estimated_budget(struct scenario *s, const struct account *account)

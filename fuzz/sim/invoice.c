@@ -13,7 +13,8 @@ static struct figures figures_by_time(const struct attempt *attempt)
 
 struct figures invoice_figures(const struct scenario *s, const struct attempt *attempt)
 {
-	if (attempt->refused || (attempt->dropped && !attempt->sent_bytes && attempt->closed_ns - attempt->asked_ns <= NS_PER_S))
+	if (attempt->refused ||
+		(attempt->dropped && !attempt->sent_bytes && attempt->closed_ns - attempt->asked_ns <= NS_PER_S))
 		return (struct figures){0};
 	if (!call_is_stream(book_call(&s->book, attempt->call)))
 		return attempt->figures;

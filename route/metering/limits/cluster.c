@@ -72,7 +72,8 @@ struct borrowing {
 	struct escrow_request request;
 	struct limit_rights *rights; /* NULL: a retired process asked */
 	struct shard *thread;
-	struct timer patience; /* sets the request's deadline, so that the time for which the thread is held up is left out */
+	struct timer patience; /* sets the request's deadline, so that the time for which the thread is held up is left
+				  out */
 	uint64_t wait_ns;      /* what was left of lease_wait_ms when it began */
 	struct escrow_claim claims[];
 };
@@ -111,7 +112,8 @@ static void on_verdict(struct escrow_request *request)
 	struct limit_rights *rights = borrowing->rights;
 
 	if (rights) {
-		uint64_t now_ns = shard_now_ns(borrowing->thread), until_ns = MAX(borrowing->patience.deadline_ns, now_ns);
+		uint64_t now_ns = shard_now_ns(borrowing->thread),
+			 until_ns = MAX(borrowing->patience.deadline_ns, now_ns);
 
 		rights->waited_ns += borrowing->wait_ns - MIN(until_ns - now_ns, borrowing->wait_ns);
 	}

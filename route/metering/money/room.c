@@ -99,7 +99,8 @@ static bool fits_alone(const struct budget_scope *scopes, unsigned count, uint32
 	return true;
 }
 
-/* The first settlement of more than the last hundredth undoes this, since only the call that runs alone holds so much. */
+/* The first settlement of more than the last hundredth undoes this, since only the call that runs alone holds so much.
+ */
 static void leave_last_hundredth(const struct budget_scope *scope, uint32_t moment, int64_t held_nusd)
 {
 	struct lone_excess *lone = &scope->meter->lone;

@@ -246,7 +246,8 @@ void attempt_count_unfinished_usage(struct attempt *attempt)
 			.present = true, .way = attempt->usage.way, .estimated = attempt_was_hung_up_on(attempt)};
 	else if (has_interim_usage(attempt) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		count_partial_usage(attempt, attempt_written_tokens(attempt));
-	else if (!attempt->usage.present && attempt->usage.cost != USAGE_COST_REPORTED && attempt_unseen_tokens(attempt))
+	else if (!attempt->usage.present && attempt->usage.cost != USAGE_COST_REPORTED &&
+		 attempt_unseen_tokens(attempt))
 		count_partial_usage(attempt, attempt_written_tokens(attempt));
 }
 

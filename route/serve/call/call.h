@@ -107,7 +107,7 @@ struct charge {
 	struct cost cost;
 	uint64_t free_tokens; /* drawn from an allowance */
 	int64_t prompt_cache_savings_nusd;
-	int64_t list_nusd; /* what the caller pays the provider, in place of `cost` */
+	int64_t list_nusd;        /* what the caller pays the provider, in place of `cost` */
 	int64_t unaccounted_nusd; /* what the provider may have billed beyond an estimated `cost` */
 };
 

@@ -144,7 +144,8 @@ static bool intake_differs(const struct call *call, const struct snapshot *now, 
 	static const char *const checks[] = {"guardrails", "team", "endpoints", NULL};
 	const struct request *request = call->request;
 	const struct workspace_settings *workspace = limit_subject_of(now->limits, key)->workspace;
-	const struct endpoint *endpoint = call->endpoint ? endpoint_find(now->endpoints, call->endpoint->name) : nullptr;
+	const struct endpoint *endpoint =
+		call->endpoint ? endpoint_find(now->endpoints, call->endpoint->name) : nullptr;
 
 	if (call->endpoint &&
 		(!endpoint || fields_differ(checks, &endpoint_schema, call->endpoint->settings, endpoint->settings)))
@@ -154,8 +155,9 @@ static bool intake_differs(const struct call *call, const struct snapshot *now, 
 			request->workspace->users.from_body != workspace->users.from_body ||
 			(workspace->users.required && !call->receipt.user.size)))
 		return true;
-	return (key->runs.required && !call->receipt.run.data) || top_field_differs(SLICE("guardrails"), request, now) ||
-	       owners_differ(checks, request, now) || hooks_lose_provider(call, now->settings);
+	return (key->runs.required && !call->receipt.run.data) ||
+	       top_field_differs(SLICE("guardrails"), request, now) || owners_differ(checks, request, now) ||
+	       hooks_lose_provider(call, now->settings);
 }
 
 static enum call_step refuse_changed(struct call *call)

@@ -2,7 +2,6 @@
 #include "route/serve/attempt/defaults.h"
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/conversations/keep.h"
-#include "route/serve/model/cache/cache.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/intake/intake.h"
@@ -97,14 +96,7 @@ void model_end_with_error(struct call *base)
 	}
 	if (call->payload.stream)
 		base->last_bytes = events_error(&call->payload, call->attempts.latest, invite_retry(call, base->error));
-	if (call->cache)
-		cache_write_error(call);
-	if (guard_watches_answer(call))
-		base->last_bytes = guard_pass_error(call, base->last_bytes);
-	if (call_is_interaction(call))
-		interaction_reshape_end(call);
-	if (call_streams_array(call))
-		array_reshape_end(call);
+	client_stream_fail(call);
 }
 
 static bool refusal_counts(const struct model_call *call)
@@ -160,9 +152,7 @@ enum call_step step_model_answer(struct call *base)
 	unfinished_end(call);
 	if (call->background)
 		return background_end(call);
-	if (call_is_interaction(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
-		return interaction_answer(call);
-	if (call_streams_array(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
-		array_reshape_end(call);
+	if (call_is_reshaped(call) && (base->outcome == OUTCOME_SERVED || base->outcome == OUTCOME_REPLAYED))
+		return reshape_answer(call);
 	return step_answer(base);
 }

@@ -138,18 +138,17 @@ static bool on_commit(struct attempt *attempt)
 	return true;
 }
 
-/* A client that reads slowly holds back its own provider, unless others share the stream. */
+/* A client that reads slowly holds back its own provider. */
 static void on_bytes(struct attempt *attempt, struct slice bytes)
 {
 	struct model_call *call = attempt->options.user;
-	bool followed = call->cache && cache_record(call, bytes);
 
 	call->stream.last_content_ns = request_now_ns(call->request);
 	if (attempt->output_bytes >= call->bill.interim_bytes)
 		unfinished_note_output(call, attempt);
-	if (!guard_write_stream(call, bytes) && !followed)
+	if (!client_stream_send(call, STREAM_CACHE, bytes))
 		attempt_pause(attempt, PAUSE_CLIENT);
-	if (call->body.usage_wait && !followed)
+	if (call->body.usage_wait && !call_is_followed(call))
 		unfinished_look_again(call, attempt);
 }
 

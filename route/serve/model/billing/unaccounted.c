@@ -57,14 +57,15 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	const struct usage *usage = &attempt->usage;
 	const bool is_counted = attempt->notes.prompt_counted;
 	uint64_t since_ns = attempt_shows_output(attempt) ? call->stream.last_content_ns : attempt->started_ns;
-	uint64_t tokens = tokens_within(call, candidate, (request_now_ns(call->request) - since_ns) / NS_PER_MS + STOPPING_MS) +
-			  usage->reasoning_tokens + MAX(attempt->output_bytes, usage->completion_tokens);
+	uint64_t tokens =
+		tokens_within(call, candidate, (request_now_ns(call->request) - since_ns) / NS_PER_MS + STOPPING_MS) +
+		usage->reasoning_tokens + MAX(attempt->output_bytes, usage->completion_tokens);
 	uint64_t prompt_tokens = is_counted ? usage->prompt_tokens : call->budget.prompt_tokens;
 	int64_t most_nusd = MIN(price_most_nusd(call, candidate, prompt_tokens, call->budget.output_tokens),
 		add_nusd(price_tokens_nusd(call, candidate, prompt_tokens, tokens), call->body.side.nusd));
 
-	return most_nusd -
-	       (is_counted ? price_tokens_nusd(call, candidate, prompt_tokens, usage->completion_tokens) : charged_nusd);
+	return most_nusd - (is_counted ? price_tokens_nusd(call, candidate, prompt_tokens, usage->completion_tokens)
+				       : charged_nusd);
 }
 
 /* Time on a GPU is charged exactly. */

@@ -209,7 +209,8 @@ static void renew_interim(struct timer *timer)
 		return;
 	if (attempt_may_be_billed(attempt))
 		keep_interim(call, attempt);
-	timer_arm(request_timers(call->request), timer, now_ns + MAX((now_ns - attempt->whole.begun_ns) / 16, NS_PER_S));
+	timer_arm(
+		request_timers(call->request), timer, now_ns + MAX((now_ns - attempt->whole.begun_ns) / 16, NS_PER_S));
 }
 
 void unfinished_note_start(struct model_call *call, struct attempt *attempt)
@@ -268,8 +269,9 @@ struct usage_wait {
 };
 
 /*
- * Whether to hang up for calls that wait for money, since abandoned calls hold over half of it. A node of a cluster sees
- * only its own part of those. An estimate may be far too low, and here the caller can bring it about, so it has a ration.
+ * Whether to hang up for calls that wait for money, since abandoned calls hold over half of it. A node of a cluster
+ * sees only its own part of those. An estimate may be far too low, and here the caller can bring it about, so it has a
+ * ration.
  */
 static bool gives_way(const struct usage_wait *wait)
 {
@@ -292,8 +294,7 @@ static bool goes_on(const struct usage_wait *wait)
 		return false;
 	if (call->base.step != CALL_AWAIT || !attempt_is_running(attempt))
 		return true;
-	if (attempt_stops_when_cut(attempt) && !call_is_followed(call) &&
-		!unfinished_is_worth_waiting(call, attempt))
+	if (attempt_stops_when_cut(attempt) && !call_is_followed(call) && !unfinished_is_worth_waiting(call, attempt))
 		return false;
 	return !gives_way(wait);
 }
@@ -512,7 +513,8 @@ static void count_as_abandoned(struct model_call *call, struct usage_wait *wait)
 	if (!tightest && !call_run_has_budget(&call->base))
 		return;
 	account = tightest ? (uintptr_t)tightest->meter : call_run_hash(&call->base);
-	wait->abandoned_nusd = &call_first_shard(&call->base)->models->abandoned_nusd[account % (MODEL_CALLER_SLOTS - 3)];
+	wait->abandoned_nusd =
+		&call_first_shard(&call->base)->models->abandoned_nusd[account % (MODEL_CALLER_SLOTS - 3)];
 	wait->held_nusd = call->base.limits.key.ask.nusd;
 	*wait->abandoned_nusd += wait->held_nusd;
 }

@@ -35,7 +35,8 @@ struct cache_access cache_access_of(struct request *request);
 /* cache_coalesce.c */
 call_step_function step_coalesce, step_coalesced, step_lead, step_lead_fetched;
 struct cache_entry cache_entry_of(const struct model_call *call); /* from the latest attempt, without the body */
-bool cache_record(struct model_call *call, struct slice bytes);   /* records a stream; true: it has followers */
+void cache_record(struct model_call *call, struct slice bytes);   /* of a stream, for the cache and any followers */
+extern const struct stream_filter cache_filter;
 void cache_land(struct model_call *call, enum flight_state state, const struct cache_entry *entry);
 void cache_leave_flight(struct model_call *call);
 bool cache_outlives_client(struct model_call *call);

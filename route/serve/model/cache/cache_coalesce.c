@@ -11,11 +11,6 @@ enum {
 	FOLLOWED_BYTES_MAX = 32 << 20,
 };
 
-static bool is_followed(const struct call_cache *cache)
-{
-	return cache->flight && cache->flight->follower_count;
-}
-
 void cache_leave_flight(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
@@ -59,9 +54,9 @@ static void look_at_followers(struct timer *timer)
 
 	if (request_postpones(call->request, timer) || !call_is_open(&call->base))
 		return;
-	if (is_followed(cache) && call->attempts.latest)
+	if (call_is_followed(call) && call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
-	if (is_followed(cache) || !cache->lingers)
+	if (call_is_followed(call) || !cache->lingers)
 		return;
 	call->request->status = STATUS_CLIENT_GONE;
 	call_interrupt(&call->base, CALL_ABANDON);
@@ -77,7 +72,7 @@ static void on_followers_changed(void *user)
 /* A further attempt needs the request's head and body, so pin them. */
 bool cache_outlives_client(struct model_call *call)
 {
-	call->cache->lingers = is_followed(call->cache);
+	call->cache->lingers = call_is_followed(call);
 	if (!call->cache->lingers)
 		return false;
 	http_pin(call->request->http);
@@ -110,26 +105,35 @@ void cache_land(struct model_call *call, enum flight_state state, const struct c
 	cache_leave_flight(call);
 }
 
-bool cache_record(struct model_call *call, struct slice bytes)
+void cache_record(struct model_call *call, struct slice bytes)
 {
 	struct call_cache *cache = call->cache;
 	struct flight *flight = cache->flight;
 
-	cache_recorder_add(&cache->recorder, bytes, is_followed(cache) ? FOLLOWED_BYTES_MAX : CACHE_STREAM_BYTES_MAX,
-		&call->request->arena);
+	cache_recorder_add(&cache->recorder, bytes,
+		call_is_followed(call) ? FOLLOWED_BYTES_MAX : CACHE_STREAM_BYTES_MAX, &call->request->arena);
 	if (!flight)
-		return false;
+		return;
 	if (cache->recorder.cut) {
 		cache_land(call, FLIGHT_UNSHARED, &flight->update.entry);
 		on_followers_changed(call->request);
-		return false;
+		return;
 	}
 	if (!flight->update.entry.streamed || call->attempts.broken)
 		flight->update.entry = cache_entry_of(call);
 	cache_recorder_fill(&cache->recorder, &flight->update.entry);
 	flight_publish(flight);
-	return is_followed(cache);
 }
+
+/* A client that reads slowly does not hold back a stream that others share. The call may have left the cache since. */
+static bool record_and_send(struct model_call *call, struct slice bytes)
+{
+	if (call->cache)
+		cache_record(call, bytes);
+	return client_stream_send(call, STREAM_CACHE + 1, bytes) || call_is_followed(call);
+}
+
+const struct stream_filter cache_filter = {record_and_send, cache_write_error};
 
 /* ---- joining ---- */
 

@@ -1,5 +1,6 @@
 /* The steps that build a call's cache key and look it up, and the checks of who may use an entry. */
 #include "route/serve/model/cache/cache.h"
+#include "route/serve/model/response/response.h"
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
@@ -221,6 +222,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct model_call *ca
 	cache->access.memory_bytes = policy.share_bytes / 2 / request->worker->services->shard_count;
 	cache->access.refreshes = policy.max_age_s < policy.settings.ttl_s;
 	call->cache = cache;
+	client_stream_filter(call, STREAM_CACHE, &cache_filter);
 	if (payload_stays_on_shard(payload) && payload_is_chat(payload) && cache->writes && cache->memo.memo)
 		return make_key_of_turn(call);
 	return call_offload(&call->base, payload->body.size, make_key, NULL);

@@ -39,7 +39,7 @@ static enum call_step fail(struct model_call *call, int err)
 /* The Responses API numbers its events, so its error has to come from the writer of the others. */
 void cache_write_error(struct model_call *call)
 {
-	struct playback *playback = call->cache->playback;
+	struct playback *playback = call->cache ? call->cache->playback : nullptr;
 	struct request *request = call->request;
 	struct api_error error = call->base.error;
 	struct text event;
@@ -85,7 +85,7 @@ static bool send_events(struct model_call *call)
 		return true;
 	if (!call->stream.first_content_ns && !client_stream_commit(call, NULL))
 		return false;
-	call->cache->client_is_slow = !guard_write_stream(call, text_slice(out));
+	call->cache->client_is_slow = !client_stream_send(call, STREAM_CACHE + 1, text_slice(out));
 	out->size = 0;
 	return true;
 }

@@ -46,18 +46,7 @@ call_step_function guard_refuse_unchecked; /* for a call that has passed its lim
 /* guard_answer.c */
 call_step_function step_guard_answer, step_guard_answer_woken;
 void guard_watch_answer(struct model_call *call);
-struct slice guard_pass_events(struct model_call *call, struct slice bytes); /* returns the bytes to send now */
-void guard_screen_error(struct model_call *call);                            /* screens call->base.error */
-struct slice guard_pass_error(struct model_call *call, struct slice event);
+void guard_screen_error(struct model_call *call); /* screens call->base.error */
 void guard_mask_content(struct model_call *call, struct content *content);
-
-/* As client_stream_send(), but through the guardrails. */
-static inline bool guard_write_stream(struct model_call *call, struct slice bytes)
-{
-	if (!guard_watches_answer(call))
-		return client_stream_send(call, bytes);
-	bytes = guard_pass_events(call, bytes);
-	return !bytes.size || client_stream_send(call, bytes);
-}
 
 #endif

@@ -16,6 +16,8 @@ static bool screens(const struct guard *guard)
 	return guard->policy.searches_answers || guard->policy.limits_tools || has_hook(guard, HOOK_TOOL_CALL);
 }
 
+static const struct stream_filter guard_filter;
+
 void guard_watch_answer(struct model_call *call)
 {
 	struct guard *guard = &call->base.guard->guard;
@@ -39,6 +41,7 @@ void guard_watch_answer(struct model_call *call)
 	answer->screened_events.repeats = answer->restored_events.repeats = true;
 	answer->recording.bytes_max = request_stores(call->request, STORED_RESPONSES) ? CONTENT_BYTES_MAX : 0;
 	call->base.guard->answer = answer;
+	client_stream_filter(call, STREAM_GUARD, &guard_filter);
 }
 
 /* ---- streams ---- */
@@ -64,8 +67,9 @@ static struct slice restore_events(struct call_guard *own, struct slice bytes)
 	return event_filter_add(&own->answer->restored_events, bytes);
 }
 
-/* After a refusal nothing passes. The provider's stream runs to its end, since other calls may share it. */
-struct slice guard_pass_events(struct model_call *call, struct slice bytes)
+/* Returns the bytes to send now. After a refusal the provider's stream runs to its end, since other calls may share it.
+ */
+static struct slice pass_events(struct model_call *call, struct slice bytes)
 {
 	struct call_guard *own = call->base.guard;
 	struct guard *guard = &own->guard;
@@ -89,6 +93,12 @@ struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 	return SLICE_NONE;
 }
 
+static bool write_events(struct model_call *call, struct slice bytes)
+{
+	bytes = pass_events(call, bytes);
+	return !bytes.size || client_stream_send(call, STREAM_GUARD + 1, bytes);
+}
+
 /* A hook's reason is the operator's own text, so it is not screened. */
 void guard_screen_error(struct model_call *call)
 {
@@ -109,12 +119,15 @@ void guard_screen_error(struct model_call *call)
 
 /* The error is numbered after any events that were added. Held-back text may be the start of a value, so it is
  * dropped. */
-struct slice guard_pass_error(struct model_call *call, struct slice event)
+static void pass_error(struct model_call *call)
 {
-	struct slice passed = restore_events(call->base.guard, screen_events(call->base.guard, event));
+	struct slice passed = restore_events(call->base.guard, screen_events(call->base.guard, call->base.last_bytes));
 
-	return guard_refuses(&call->base.guard->guard) ? event : passed;
+	if (!guard_refuses(&call->base.guard->guard))
+		call->base.last_bytes = passed;
 }
+
+static const struct stream_filter guard_filter = {write_events, pass_error};
 
 /* Returns where the summary begins. The rest of a stream waits for the receipt. */
 static size_t summary_offset(struct slice events)
@@ -217,7 +230,8 @@ static enum call_step release(struct call *base)
 
 	if (call->payload.stream) {
 		base->last_bytes = slice_after(restored, summary_offset(restored));
-		client_stream_send(call, slice_of(restored.data, restored.size - base->last_bytes.size));
+		client_stream_send(
+			call, STREAM_GUARD + 1, slice_of(restored.data, restored.size - base->last_bytes.size));
 	} else {
 		response_set_body(&base->response, call->request, restored);
 		if (base->response.headers.full)

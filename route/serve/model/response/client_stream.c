@@ -22,21 +22,34 @@ static bool may_wait(const struct model_call *call)
 	       attempt->committed_ns < request_now_ns(call->request) && !attempt->stream.finished;
 }
 
-bool client_stream_send(struct model_call *call, struct slice bytes)
+bool client_stream_send(struct model_call *call, enum stream_place from, struct slice bytes)
 {
-	struct request *request = call->request;
+	const unsigned places = call->stream.places >> from;
 
-	if (call->base.idempotency && call->payload.stream)
-		recording_add(&call->base.idempotency->sent, &request->arena, bytes);
-	if (call->stream.recording.bytes_max)
-		recording_add(&call->stream.recording, &request->arena, bytes);
-	call->stream.last_write_ns = request_now_ns(request);
-	if (call_is_interaction(call))
-		return interaction_send_events(call, bytes, may_wait(call));
-	if (call_streams_array(call))
-		return array_send_events(call, bytes);
-	return may_wait(call) ? request_write_unhurried(request, bytes) : request_write(request, bytes);
+	if (places)
+		return call->stream.filters[from + __builtin_ctz(places)]->write(call, bytes);
+	call->stream.last_write_ns = request_now_ns(call->request);
+	return may_wait(call) ? request_write_unhurried(call->request, bytes) : request_write(call->request, bytes);
 }
+
+void client_stream_fail(struct model_call *call)
+{
+	for (enum stream_place place = 0; place < STREAM_CLIENT; place++)
+		if (call->stream.filters[place] && call->stream.filters[place]->fail)
+			call->stream.filters[place]->fail(call);
+}
+
+/* Keeps what the client gets, for a retry with its Idempotency-Key, a session or stored content. */
+static bool record(struct model_call *call, struct slice bytes)
+{
+	if (call->base.idempotency)
+		recording_add(&call->base.idempotency->sent, &call->request->arena, bytes);
+	if (call->stream.recording.bytes_max)
+		recording_add(&call->stream.recording, &call->request->arena, bytes);
+	return client_stream_send(call, STREAM_RECORD + 1, bytes);
+}
+
+static const struct stream_filter record_filter = {.write = record};
 
 static bool send_head(struct model_call *call, struct response *head)
 {
@@ -136,8 +149,8 @@ static void keep_alive(struct timer *timer)
 		if (call->wait && call->wait->has_turn && call->base.limits.key.ask.price_count)
 			call->wait->money.keeps_alive = true; /* so it can go back to its line if its money is taken */
 		remind_codex(call, period_ns);
-		client_stream_send(
-			call, call->request->dialect->refuses_comments ? SLICE("\n\n") : SLICE(": keep-alive\n\n"));
+		client_stream_send(call, STREAM_RECORD,
+			call->request->dialect->refuses_comments ? SLICE("\n\n") : SLICE(": keep-alive\n\n"));
 	}
 	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
 }
@@ -158,6 +171,10 @@ void client_stream_open(struct model_call *call)
 		stream->recording.bytes_max = request->settings->http.max_body_bytes;
 	else if (request_stores(request, STORED_RESPONSES))
 		stream->recording.bytes_max = CONTENT_BYTES_MAX;
+	if (stream->recording.bytes_max || call->base.idempotency)
+		client_stream_filter(call, STREAM_RECORD, &record_filter);
+	if (call_is_reshaped(call))
+		client_stream_filter(call, STREAM_RESHAPE, &reshape_filter);
 	timer_init(&stream->keepalive_timer, keep_alive);
 	if (request->settings->http.keepalive_ns)
 		timer_arm(request_timers(request), &stream->keepalive_timer,

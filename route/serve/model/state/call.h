@@ -157,14 +157,19 @@ struct call_attempts {
 	bool withdrawn;             /* the next one takes the place of one that sent nothing */
 };
 
+/* The places of a stream's filters, in the order in which its bytes pass them: response/response.h. */
+enum stream_place { STREAM_CACHE, STREAM_GUARD, STREAM_RECORD, STREAM_RESHAPE, STREAM_CLIENT };
+
 /* A response that is streamed to the client as it arrives: client_stream.c. */
 struct client_stream {
 	bool opened, paused;
+	uint8_t places;            /* a bit for each place that has a filter */
 	bool lost_events;          /* memory ran out for events that are reshaped, so it is broken off */
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_content_ns;  /* when the provider's bytes last came */
 	uint64_t last_write_ns;
 	uint64_t last_comment_ns, last_event_ns; /* as of the last keep-alive */
+	const struct stream_filter *filters[STREAM_CLIENT];
 	struct timer keepalive_timer;
 	struct recording recording; /* for a session or stored content; bytes_max 0: not recorded */
 };
