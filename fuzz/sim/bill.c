@@ -226,7 +226,8 @@ static bool was_bought(struct scenario *s, const struct call *call, const struct
 		if (s->terms.resets && n < call->served_by && attempt->provider == served->provider &&
 			attempt->model == served->model)
 			continue;
-		/* A reused connection that ends at once and without a byte looks like one that was closed while idle. */
+		/* A reused connection that ends at once and without a byte looks like one that was closed while idle.
+		 */
 		if (attempt->reused && attempt->dropped && bill_was_lost_at_once(s, attempt) &&
 			attempt->closed_ns < served->begun_ns)
 			continue;
@@ -289,7 +290,8 @@ static void check_estimate(struct scenario *s, const struct call *call, const st
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 		const struct figures billed = invoice_figures(s, attempt);
 
-		prompts_nusd += scenario_cost_nusd(s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
+		prompts_nusd += scenario_cost_nusd(
+			s, attempt->model, &(struct figures){.prompt = billed.prompt, .cached = billed.cached});
 	}
 	if (MAX(booked_nusd, prompts_nusd) - MIN(booked_nusd, prompts_nusd) > prompts_nusd / OFF_PARTS)
 		scenario_break(s, "an estimate is near the provider's bill",

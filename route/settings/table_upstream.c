@@ -208,7 +208,7 @@ static const struct schema_field provider_fields[] = {
 		"Applies the [regional surcharge](providers.md#discounts-and-surcharges) whatever the host is."),
 	ROW_INT("output_tokens_per_second", struct provider_settings, streams.output_tokens_per_s, 1, 1000000, NULL,
 		"The top speed of this provider's models. It slows nothing down: the gateway uses it to work out the "
-		"most that a stream can have cost [at a crash](budgets.md#unaccounted-money). Unset: 1,000; at Groq "
+		"most that a stream can have cost [if it is cut off](budgets.md#unaccounted-money). Unset: 1,000; at Groq "
 		"2,000; at Cerebras and OpenRouter 5,000."),
 	ROW_PART("timeouts", timeout_schema, "Its timeouts."),
 	{.name = "max_concurrency",

@@ -41,7 +41,10 @@ const anywhere = {
       [{ key: daily(5) }, () => world.admin("PATCH", `keys/${world.key.id}`, daily(null))],
       [ofPerson(5), () => world.admin("PATCH", `people/ada?workspace=${world.id}`, daily(500))],
       [ofPerson(5), () => world.admin("PATCH", `workspaces/${world.id}`, ofPerson(500).workspace)],
-      [{ key: { runs: { budget_usd: 5 } } }, () => world.admin("PATCH", `keys/${world.key.id}`, { runs: { budget_usd: 500 } })],
+      [
+        { key: { runs: { budget_usd: 5 } } },
+        () => world.admin("PATCH", `keys/${world.key.id}`, { runs: { budget_usd: 500 } }),
+      ],
     ]) {
       await world.openAccount(account, 10);
       assert.equal(await world.sendTogether(8, long), 2);
@@ -81,7 +84,10 @@ const overTime = {
     stop.abort();
     const next = world.send(long);
     await world.pass(0, 1);
-    await until(async () => (world.step(1), await world.waitingCount(), world.held.length === 4), "the next call is sent");
+    await until(
+      async () => (world.step(1), await world.waitingCount(), world.held.length === 4),
+      "the next call is sent",
+    );
     await expectAllServed(world);
     assert.ok((await receiptOf(world.nodes[0], (await next).id)).execution.queued_ms < 30000);
   },

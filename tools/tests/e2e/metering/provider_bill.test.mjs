@@ -162,7 +162,9 @@ const cut = {
     assert.deepEqual([receipts[0].status, receipts[0].error.code], [499, "cancelled"]);
   },
 
-  async "a call that a timeout ends, or whose connection breaks, is marked incomplete, and the rest of its bill is held"(world) {
+  async "a call that a timeout ends, or whose connection breaks, is marked incomplete, and the rest of its bill is held"(
+    world,
+  ) {
     const endings = [
       ["hasty", false, () => {}],
       ["hasty", true, () => {}],

@@ -1,7 +1,17 @@
 // Where the provider's count never comes, what is booked and what is blocked is judged by the provider's own bill.
 // The provider reasons unseen before it writes text, and stops a stream when its connection ends. FIGURES=1 prints the sums.
 import assert from "node:assert/strict";
-import { booksOf, chatAnswer, chatEnd, chatUsage, claudeThought, hangUp, limitOf, named, openAccount } from "../support/billed.mjs";
+import {
+  booksOf,
+  chatAnswer,
+  chatEnd,
+  chatUsage,
+  claudeThought,
+  hangUp,
+  limitOf,
+  named,
+  openAccount,
+} from "../support/billed.mjs";
 import { code } from "../support/caching_provider.mjs";
 import { seeded } from "../support/damage.mjs";
 import { PATIENT, post, until } from "../support/harness.mjs";
@@ -126,7 +136,9 @@ const causes = {
 
 async function assertNearBill(world, account, cause) {
   const { receiptsUsd, heldUsd } = await booksOf(world, account),
-    told = tell(`${cause}: billed ${account.billUsd.toFixed(2)} USD, booked ${receiptsUsd.toFixed(2)}, blocked ${heldUsd}`);
+    told = tell(
+      `${cause}: billed ${account.billUsd.toFixed(2)} USD, booked ${receiptsUsd.toFixed(2)}, blocked ${heldUsd}`,
+    );
   assert.ok(receiptsUsd >= 0.7 * account.billUsd && receiptsUsd <= 1.3 * account.billUsd && heldUsd === 0, told);
 }
 
@@ -149,7 +161,8 @@ const turns = {
       all = Array.from({ length: 100 }, () => drawTurn(below, 1));
     for (let leftS = Math.max(...all.map(({ cutS }) => cutS)); leftS > 0; leftS--) {
       for (const [i, turn] of all.entries()) {
-        if (turn.cutS === leftS) turn.call = await begin(world, account, await prepare(world, account, turn, "gpt", i % 2 > 0));
+        if (turn.cutS === leftS)
+          turn.call = await begin(world, account, await prepare(world, account, turn, "gpt", i % 2 > 0));
         if (!turn.call?.body.stream) continue;
         const { response } = turn.call,
           tokens = writtenAtCut({ ...turn, cutS: turn.cutS - leftS + 1 }) - turn.unseen - (turn.shown ??= 0);
@@ -196,10 +209,7 @@ const hedges = {
 // Each ends a call. The provider bills all that the call allows, or `tokens` of a stream.
 const cuts = {
   "a timeout": { model: "hasty", end: (world) => world.pass(TIMEOUT_S) },
-  "a closed connection": {
-    model: "gpt",
-    end: (world, response) => world.pass(4).then(() => response.destroy()),
-  },
+  "a closed connection": { model: "gpt", end: (world, response) => world.pass(4).then(() => response.destroy()) },
   "a broken stream": {
     model: "gpt",
     stream: true,
@@ -215,7 +225,11 @@ const cuts = {
 
 async function cutUntilRefused(world, account, { model, stream, tokens = Infinity, end }) {
   for (let count = 0; count < 50; count++) {
-    const { body, response, ended, status } = await begin(world, account, question(model, { stream, max_tokens: 10000 }));
+    const { body, response, ended, status } = await begin(
+      world,
+      account,
+      question(model, { stream, max_tokens: 10000 }),
+    );
     if (status) return assert.equal(status, 402);
     account.billUsd += usdOf(10, 0, Math.min(limitOf(body), tokens));
     await end(world, response);
@@ -322,7 +336,15 @@ const stops = {
     const thought = (tokens) =>
       named("content_block_delta", { index: 0, delta: { type: "thinking_delta", thinking: "hmm ".repeat(tokens) } });
     for (const piece of [() => named("ping"), (tokens) => thought(tokens / 10), thought])
-      await stopAndWriteOn(world, await openAccount(world, 50), "/v1/messages", body, start + claudeThought(), piece, 25);
+      await stopAndWriteOn(
+        world,
+        await openAccount(world, 50),
+        "/v1/messages",
+        body,
+        start + claudeThought(),
+        piece,
+        25,
+      );
   },
 
   async "a turn that ends soon after Stop is booked at the provider's count"(world) {
