@@ -1,6 +1,7 @@
 // A file that the last release has served starts, and means what it meant: the same stored fields carry over, and no others.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { admin } from "../support/admin.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { ONE_CALL, api, call, fileOf, keyId, withEdits } from "../support/edit_world.mjs";
 import { startGateway, until } from "../support/harness.mjs";
@@ -65,6 +66,36 @@ const tests = {
       const { budget } = await api(world, "GET", "/teams/t");
       assert.deepEqual([budget.daily_usd, budget.monthly_usd], [null, 2]);
     }),
+
+  async "a price update beside the last release stops no node, and leaves the keys to the file after its upgrade"({
+    build,
+    provider,
+  }) {
+    const key = { name: "app", secret: "app-secret" },
+      text =
+        "source: test 2999-01-01\nproviders: [{ name: openai, models: [{ names: gpt-4o, price: { input: 7, output: 8 } }] }]\n";
+    let sections = { keys: [key] };
+    const nodes = [0, 1].map(() => ({ cluster: { shared_config: true } }));
+    await withCluster(
+      lastRelease(build),
+      { nodes, config: (node) => fileOf(node, provider.url, sections) },
+      async (cluster) => {
+        const [first, second] = cluster.nodes;
+        await Object.assign(first, { build }).handOver();
+        await cluster.joined();
+        await until(async () => (await admin(first, "PUT", "/admin/catalog", { text })).status === 200, "the update");
+        await until(() => fs.existsSync(`${second.store}/prices.yaml`), "the prices");
+        assert.equal(await call(second, key.secret), "served");
+        await Object.assign(second, { build }).handOver();
+        await cluster.joined();
+        sections = {};
+        for (const node of cluster.nodes) {
+          await node.reload();
+          assert.equal(await call(node, key.secret), "invalid_api_key", node.name);
+        }
+      },
+    );
+  },
 
   "an endpoint that is renamed with the upgrade does not lose its spend in silence": ({ build }) => {
     const named = (slug, more) => ({
