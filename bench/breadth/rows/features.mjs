@@ -154,5 +154,6 @@ export const rows = [
     floor: { ...UNGUARDED, name: "without the cache" },
   }),
   listing("models-list", "/v1/models"),
+  listing("models-for-codex", "/v1/me/codex"),
   listing("models-for-opencode", "/v1/me/opencode"),
 ];

@@ -55,7 +55,9 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 	own.type = error_type(error->status);
 	text_literal(json, "{\"type\":\"error\",");
 	api_error_print_member(&own, slice_of(NULL, 0), json);
-	chat_write_text(json, SLICE("request_id"), request_id.size ? request_id : SLICE_NONE);
+	/* Claude Code takes a 401 with an id for the provider's, and then does not ask its user to sign in again. */
+	if (request_id.size && (error->status != 401 || error->upstream.data))
+		chat_write_text(json, SLICE("request_id"), request_id);
 	text_char(json, '}');
 }
 

@@ -8,6 +8,9 @@
 #include "route/routing/deployments/allowed.h"
 #include "route/metering/money/price.h"
 
+#include <ctype.h>
+#include <stdlib.h>
+
 enum {
 	SUGGESTED_MAX = 3,
 	COMPARED_MAX = 512, /* models that a wrong name is compared with: some 50 us at worst */
@@ -213,35 +216,108 @@ void model_index_print_infos(
 	text_literal(text, "]}");
 }
 
-void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
+const char *model_index_plain_name(const struct model_index *index, const struct model_settings *model)
 {
-	text_append(text, "{\"type\":\"model\",\"id\":", QUOTED(listed_name(model)));
-	json_put_text(text, "display_name", listed_name(model));
+	const char *plain = model_name_unprefixed(model->id);
+
+	if (model->public_name)
+		return model->public_name;
+	return model_index_find(index, slice_of_string(plain)) == model ? plain : model->id;
+}
+
+unsigned model_name_version(const char *name)
+{
+	constexpr unsigned long PART = 100;
+	char *end;
+	const unsigned long major = strtoul(name + strcspn(name, "0123456789"), &end, 10);
+	const unsigned long minor = (*end == '-' || *end == '.') && isdigit((unsigned char)end[1]) ? strtoul(end + 1, nullptr, 10) : 0;
+
+	return major < PART ? (unsigned)(major * PART + (minor < PART ? minor : 0)) : 0;
+}
+
+/* Claude Code takes an id for Claude's only without a prefix. */
+static struct slice messages_name(const struct model_index *index, const struct model_settings *model)
+{
+	const struct slice plain = slice_of_string(model_index_plain_name(index, model));
+
+	return slice_starts_with(plain, SLICE("claude-")) ? plain : listed_name(model);
+}
+
+/* Claude Code takes the entries after Opus 4.6 for its own built-in ones, and chooses none of them. */
+static int place_for_messages(const struct model_settings *model)
+{
+	const char *claude = strstr(model->public_name ? model->public_name : model->id, "claude-");
+
+	if (!claude)
+		return 0;
+	return slice_starts_with(slice_of_string(claude), SLICE("claude-opus-4-6")) ? 1 : -(int)model_name_version(claude);
+}
+
+static int compare_for_messages(const void *a, const void *b)
+{
+	const struct model_settings *one = *(const struct model_settings *const *)a,
+				    *other = *(const struct model_settings *const *)b;
+	const int difference = place_for_messages(one) - place_for_messages(other);
+
+	return difference ? difference : (int)(one - other);
+}
+
+void model_index_order_for_messages(const struct model_index *index, const struct model_settings **order)
+{
+	const struct settings *settings = model_index_settings(index);
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		order[i] = &settings->models[i];
+	qsort((void *)order, settings->model_count, sizeof(*order), compare_for_messages);
+}
+
+void model_index_print_messages_model(
+	const struct model_index *index, const struct model_settings *model, uint64_t created_s, struct text *text)
+{
+	const struct slice name = messages_name(index, model);
+
+	text_append(text, "{\"type\":\"model\",\"id\":", QUOTED(name));
+	json_put_text(text, "display_name", name);
 	json_put_time(text, "created_at", created_s * NS_PER_S);
 	print_known(text, "max_input_tokens", model->context_window, model->context_window, "");
 	print_known(text, "max_tokens", model->max_output_tokens, model->max_output_tokens, "");
 	text_char(text, '}');
 }
 
-/* Of the settings' models, those of a page: from `begin` on, below `end`, as many as are shown and wanted. */
+/* Of the models in their order, those of a page: from `begin` on, below `end`, as many as are shown and wanted. */
 struct range {
 	unsigned begin, end;
 	bool more; /* beyond it, in the direction that was asked for */
 };
 
+static const struct model_settings *model_at(
+	const struct model_index *index, const struct model_index_page *page, unsigned place)
+{
+	return page->order ? page->order[place] : &model_index_settings(index)->models[place];
+}
+
+static unsigned place_of(
+	const struct model_index *index, const struct model_index_page *page, const struct model_settings *model)
+{
+	unsigned place = 0;
+
+	while (model_at(index, page, place) != model)
+		place++;
+	return place;
+}
+
 static struct range page_range(
 	const struct model_index *index, struct model_index_viewer viewer, const struct model_index_page *page)
 {
-	const struct model_settings *models = model_index_settings(index)->models;
-	struct range range = {.begin = page->after ? (unsigned)(page->after - models) + 1 : 0,
-		.end = page->before ? (unsigned)(page->before - models) : model_index_settings(index)->model_count};
+	struct range range = {.begin = page->after ? place_of(index, page, page->after) + 1 : 0,
+		.end = page->before ? place_of(index, page, page->before) : model_index_settings(index)->model_count};
 	bool backwards = page->before && !page->after;
 	unsigned shown = 0;
 
 	for (unsigned n = 0; range.begin + n < range.end; n++) {
 		unsigned i = backwards ? range.end - 1 - n : range.begin + n;
 
-		if (!is_listed(index, viewer, &models[i]) || shown++ < page->limit)
+		if (!is_listed(index, viewer, model_at(index, page, i)) || shown++ < page->limit)
 			continue;
 		range.more = true;
 		if (backwards)
@@ -261,17 +337,17 @@ void model_index_print_messages_list(const struct model_index *index, struct mod
 
 	text_literal(text, "{\"data\":[");
 	for (unsigned i = range.begin; i < range.end; i++) {
-		const struct model_settings *model = &model_index_settings(index)->models[i];
+		const struct model_settings *model = model_at(index, page, i);
 
 		if (!is_listed(index, viewer, model))
 			continue;
 		first = first ? first : model;
 		last = model;
-		model_index_print_messages_model(model, created_s, json_put(text, NULL));
+		model_index_print_messages_model(index, model, created_s, json_put(text, NULL));
 	}
 	text_string(text, range.more ? "],\"has_more\":true,\"first_id\":" : "],\"has_more\":false,\"first_id\":");
-	text_json_or_null(text, first ? listed_name(first) : SLICE_NONE);
-	json_put_text_or_null(text, "last_id", last ? listed_name(last) : SLICE_NONE);
+	text_json_or_null(text, first ? messages_name(index, first) : SLICE_NONE);
+	json_put_text_or_null(text, "last_id", last ? messages_name(index, last) : SLICE_NONE);
 	text_char(text, '}');
 }
 

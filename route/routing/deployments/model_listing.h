@@ -29,6 +29,12 @@ void model_index_print_model(const struct model_index *index, const struct model
 void model_index_print_infos(
 	const struct model_index *index, struct model_index_viewer viewer, uint64_t wall_ns, struct text *text);
 
+/* The name that an agent knows the model by: its id without the prefix, if a request for that gets this model. */
+const char *model_index_plain_name(const struct model_index *index, const struct model_settings *model);
+
+/* The first version in a name, such as 506 for "claude-opus-5-6" or "gpt-5.6". A date is none. 0: it has none. */
+unsigned model_name_version(const char *name);
+
 /* Whether the viewer may use the model, and routing reaches it. */
 bool model_index_shows(
 	const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model);
@@ -41,10 +47,13 @@ enum { MODEL_INDEX_OBJECT_BYTES = 1024 };
 struct model_index_page {
 	const struct model_settings *after, *before;
 	unsigned limit;
+	const struct model_settings *const *order; /* of all models; NULL: that of the settings */
 };
+/* Fills `order` as Claude Code needs the list: Claude's newest models first, and Opus 4.6 after all others. */
+void model_index_order_for_messages(const struct model_index *index, const struct model_settings **order);
 void model_index_print_messages_list(const struct model_index *index, struct model_index_viewer viewer,
 	uint64_t created_s, const struct model_index_page *page, struct text *text);
-void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text);
+void model_index_print_messages_model(const struct model_index *index, const struct model_settings *model, uint64_t created_s, struct text *text);
 
 /* And as clients of Gemini's API expect them. */
 void model_index_print_gemini_list(const struct model_index *index, struct model_index_viewer viewer,

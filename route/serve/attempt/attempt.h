@@ -52,6 +52,7 @@ struct attempt_options {
 	bool drops_refused_cap;     /* no cap is sent then, since the model cannot write what the budget pays for */
 	struct attempt_text_limit text_limit;
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
+	bool marks_fallback;              /* its stream of Messages says that it is a fallback's */
 	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
 	const struct usage *usage_before; /* earlier attempts' usage, which the client's report includes */
@@ -164,7 +165,7 @@ struct attempt {
 	bool unwritten;    /* it failed because its request could not be written */
 	struct attempt_postponed postponed;
 	bool committed;
-	struct slice model_json;     /* the model's id, quoted */
+	struct slice model_json;     /* the model's id, quoted, and the member of `marks_fallback` */
 	struct slice dropped;        /* names of fields that the provider did not get */
 	struct iovec *body;          /* in the arena; a stream frees them with its request */
 	struct fit_changes *changes; /* what must be undone in the response; NULL: nothing */

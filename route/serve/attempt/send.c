@@ -729,6 +729,9 @@ static __attribute__((noinline)) int write_body_again(struct attempt *attempt)
 	return attempt_write_body(attempt);
 }
 
+/* Follows `model`. Claude Code keeps the member in its transcript, where a hook finds it: local/managed_settings.c. */
+#define FALLBACK_MARK ",\"x-gateway-fallback\":true"
+
 int send_write_request(struct attempt *attempt)
 {
 	int err;
@@ -736,6 +739,9 @@ int send_write_request(struct attempt *attempt)
 	if (attempt->long_answer)
 		return write_further_request(attempt);
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
+	if (attempt->options.marks_fallback && attempt->model_json.data)
+		attempt->model_json = arena_join_padded(&attempt->request->arena,
+			(const struct iovec[]){iovec_of(attempt->model_json), iovec_of(SLICE(FALLBACK_MARK))}, 2);
 	if (!attempt->model_json.data)
 		return -ENOMEM;
 	err = attempt_write_body(attempt);

@@ -19,5 +19,7 @@ bool own_budget_of_key(const struct request *request, struct own_budget *fullest
 
 /* Adds x-codex-primary-*, for the person who has signed in, or else for the key and its owner. */
 void own_budget_add_codex_headers(const struct call *call, struct text *headers);
+/* Adds anthropic-ratelimit-unified-* likewise. Their budgets for the model that answers count too. */
+void own_budget_add_claude_headers(const struct call *call, const struct model_settings *model, struct text *headers);
 
 #endif

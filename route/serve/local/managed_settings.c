@@ -7,6 +7,7 @@
 #include "core/json_write.h"
 #include "proto/json/arena.h"
 #include "route/control/tenancy/keys.h"
+#include "route/routing/deployments/allowed.h"
 
 #include <stdlib.h>
 
@@ -178,22 +179,40 @@ static bool people_sign_in_to(const struct request *request, const char *workspa
 	return false;
 }
 
+/* Claude Code shows only the model that it asked for. After each turn, this reads the last answer in its transcript. */
+static const char fallback_hook[] = {
+#embed "fallback_hook.json" suffix(, )
+	0};
+
+static bool has_fallbacks(const struct request *request)
+{
+	const struct settings *settings = request->settings;
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (settings->models[i].fallback.count)
+			return true;
+	return routing_defaults(settings, request->workspace, request->key).fallback_chain->count;
+}
+
 static void page_settings(struct request *request)
 {
 	const char *id = request->key->team, *company = request->settings->for_people.agents.claude_code;
 	const struct team_settings *team =
 		id ? tenant_index_item(request->snapshot->keys, TENANT_TEAM, slice_of_string(id)) : NULL;
 	const char *own = team ? team->agents.claude_code : NULL;
+	const bool hooks = request->identifying.personal_key_id && has_fallbacks(request);
 	uint8_t sha256[SECRET_HASH_BYTES];
 	struct slice settings;
 
-	if ((!company && !own) || !people_sign_in_to(request, request->key->workspace)) {
+	if ((!company && !own && !hooks) || !people_sign_in_to(request, request->key->workspace)) {
 		page_refuse(request, 404, SLICE("settings_not_found"),
 			SLICE("No agents.claude_code is set here, or no sign-in rule leads to this key's workspace."),
 			SLICE_NONE);
 		return;
 	}
 	settings = lay_over(request, slice_of_string(company ? company : "{}"), slice_of_string(own ? own : "{}"));
+	if (hooks && settings.data)
+		settings = lay_over(request, slice_of_string(fallback_hook), settings);
 	if (settings.data && secret_hash(settings, sha256))
 		answer(request, settings, sha256);
 	else

@@ -88,8 +88,15 @@ static void answer_list(struct request *request, const struct model_index_page *
 
 static void list_for_anthropic(struct request *request)
 {
-	struct model_index_page page = {0};
+	const struct model_settings **order = (const struct model_settings **)arena_alloc(
+		&request->arena, (request->settings->model_count + 1) * sizeof(*order));
+	struct model_index_page page = {.order = order};
 
+	if (!order) {
+		request_refuse_memory(request);
+		return;
+	}
+	model_index_order_for_messages(request->settings->model_index, order);
 	if (!read_limit(parameter(request, SLICE("limit")), &page.limit))
 		refuse_query(request, SLICE("limit"), SLICE("'limit' has to be a number from 1 to 1000."));
 	else if (!read_cursor(request, SLICE("after_id"), &page.after))
@@ -145,7 +152,7 @@ static void print_model(const struct request *request, struct text *text)
 	if (is_gemini(request))
 		model_index_print_gemini_model(model, text);
 	else if (is_anthropic(request))
-		model_index_print_messages_model(model, created_s(request), text);
+		model_index_print_messages_model(index, model, created_s(request), text);
 	else
 		model_index_print_model(index, model, created_s(request), request->received_wall_ns, text);
 }

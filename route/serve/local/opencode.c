@@ -5,8 +5,7 @@
 #include "core/json_write.h"
 #include "route/metering/money/price.h"
 #include "route/providers/dialects/dialect.h"
-
-#include <stdlib.h>
+#include "route/serve/local/agent_models.h"
 
 /* opencode needs both limits to compact in advance, so a missing one for the output is its own default. */
 enum { OUTPUT_TOKENS_ASKED = 32000 };
@@ -53,36 +52,6 @@ static void page_discovery(struct request *request)
 static const char *name_of(const struct model_settings *model)
 {
 	return model->public_name ? model->public_name : model->id;
-}
-
-/* A pattern is no model, and opencode would replace a name's {file:PATH} by that file of the developer's. */
-static bool is_offered(const struct request *request, const struct model_settings *model)
-{
-	const struct model_index_viewer viewer = {request->key, request->workspace, &request->settings->routing.more};
-
-	return !model->unlisted && !strpbrk(name_of(model), "*{") && dialect_model_lists(model, "chat") &&
-	       model_index_shows(request->snapshot->model_index, viewer, model);
-}
-
-/*
- * The newest Opus is first, and then the newest Sonnet and GPT. A date is no version. The test access/device_flow holds
- * this order against the dashboard's for Claude Code, which is made in the browser.
- */
-static unsigned long rank_of(const struct model_settings *model)
-{
-	static const char *const families[] = {"claude-opus-", "claude-sonnet-", "gpt-"};
-	enum { COUNT = countof(families), PART = 100 };
-
-	for (unsigned long i = 0; i < COUNT; i++) {
-		const char *at = strstr(name_of(model), families[i]);
-		char *end = NULL;
-		unsigned long major = at ? strtoul(at + strlen(families[i]), &end, 10) : 0;
-		unsigned long minor = end && (*end == '-' || *end == '.') ? strtoul(end + 1, NULL, 10) : 0;
-
-		if (major && major < PART)
-			return ((COUNT - i) * PART + major) * PART + (minor < PART ? minor : 0);
-	}
-	return 0;
 }
 
 /* In USD for a million tokens. */
@@ -139,10 +108,10 @@ static void print_config(const struct request *request, struct text *json)
 	text_literal(json, "},\"models\":{");
 	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
 		model++) {
-		if (!is_offered(request, model))
+		if (!agent_is_offered(request, model))
 			continue;
 		print_model(request, model, json);
-		if (!best || rank_of(model) > rank_of(best))
+		if (!best || agent_rank_of(model) > agent_rank_of(best))
 			best = model;
 	}
 	text_literal(json, "}}}");

@@ -24,6 +24,7 @@ const struct route *const page_routes[] = {
 	page_device_flow_routes,
 	page_managed_settings_routes,
 	page_opencode_routes,
+	page_codex_routes,
 	page_litellm_info_routes,
 	page_dashboard_routes,
 	page_sign_in_routes,

@@ -7,9 +7,9 @@
 #include "route/serve/request/route.h"
 
 extern const struct route *const page_routes[];
-extern const struct route page_balance_routes[], page_conversations_routes[], page_dashboard_routes[],
-	page_health_routes[], page_managed_settings_routes[], page_models_routes[], page_opencode_routes[],
-	page_receipts_routes[], page_responses_routes[];
+extern const struct route page_balance_routes[], page_codex_routes[], page_conversations_routes[],
+	page_dashboard_routes[], page_health_routes[], page_managed_settings_routes[], page_models_routes[],
+	page_opencode_routes[], page_receipts_routes[], page_responses_routes[];
 
 /* Ends a request with an error of its status's usual type. Returns false, for a failed check to return. */
 bool page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);

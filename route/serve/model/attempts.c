@@ -308,6 +308,8 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
 			       call_may_pay_twice(call),
 		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
+		.marks_fallback = candidate->model != call->choice.named && call->choice.named &&
+				  call->payload.stream && call_is_from_claude_code(call),
 		.continues = call->attempts.broken,
 		.usage_before = &call->bill.earlier.usage,
 		.digest = digest_of(call)};

@@ -13,7 +13,7 @@ import { followRecipe } from "../e2e/support/issuers.mjs";
 import { CLAUDE, OPENCODE, TITLE } from "./cast.mjs";
 import { ADDRESS, ISSUERS } from "./issuers.mjs";
 import { toKeycloak } from "./keycloak.mjs";
-import { openTerminal } from "./terminal.mjs";
+import { agree, openTerminal } from "./terminal.mjs";
 
 const PROMPT = /ready>/,
   USER_CODE = /\b[B-Z]{4}-[B-Z]{4}\b/,
@@ -124,18 +124,6 @@ async function confirm(tab, world, terminal, agent, team) {
   await tab.click("Confirm");
   await tab.sees("Your agent is signed in");
   return (await keysOf(world)).at(-1);
-}
-
-// Claude Code's questions have two choices, and begin at "No".
-async function agree(terminal, choice) {
-  await terminal.shows(new RegExp(choice));
-  async function reach() {
-    terminal.press(terminal.screen().indexOf(choice) < terminal.screen().indexOf("No, ") ? "Up" : "Down");
-    await sleep(500);
-    return terminal.screen().includes(`❯ ${choice}`);
-  }
-  await eventually(reach, choice, 60000);
-  terminal.press("Enter");
 }
 
 // After its settings are approved, Claude Code shows its prompt before it reads keys again.

@@ -4,9 +4,22 @@ import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../e2e/support/harness.mjs";
 
 const PATIENCE_MS = 90000,
   POLL_MS = 500;
+
+// Claude Code's questions have two choices, and begin at "No".
+export async function agree(terminal, choice) {
+  await terminal.shows(new RegExp(choice));
+  async function reach() {
+    terminal.press(terminal.screen().indexOf(choice) < terminal.screen().indexOf("No, ") ? "Up" : "Down");
+    await sleep(500);
+    return terminal.screen().includes(`❯ ${choice}`);
+  }
+  await eventually(reach, choice, 60000);
+  terminal.press("Enter");
+}
 
 export function openTerminal(build, home, shell) {
   const env = { HOME: home, SHELL: shell, LANG: "C.UTF-8", PATH: `${build}/real/agents/bin:${process.env.PATH}` },

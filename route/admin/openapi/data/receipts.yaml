@@ -158,6 +158,10 @@ Own usage:
       id: getManagedSettings
       summary: Get the company's settings for Claude Code
       answer: { uuid: string, checksum: string, settings: object }
+    GET /v1/me/codex:
+      id: getCodexCatalog
+      summary: Get the caller's models as a catalog for Codex
+      answer: { models: [object] }
     GET /v1/me/opencode:
       id: getOpencodeConfig
       summary: Get the caller's models as an opencode.json

@@ -141,18 +141,18 @@ static void test_pages(void **state)
 		bool narrow; /* a key of the first and the last */
 		const char *expected;
 	} rows[] = {
-		{{NULL, NULL, 20}, false, PAGE(A "," B "," C, "false", "\"a/gpt-4o-mini\"", "\"three\"")},
-		{{NULL, NULL, 3}, false, PAGE(A "," B "," C, "false", "\"a/gpt-4o-mini\"", "\"three\"")},
-		{{NULL, NULL, 2}, false, PAGE(A "," B, "true", "\"a/gpt-4o-mini\"", "\"b/two\"")},
-		{{&models[0], NULL, 1}, false, PAGE(B, "true", "\"b/two\"", "\"b/two\"")},
-		{{&models[1], NULL, 1}, false, PAGE(C, "false", "\"three\"", "\"three\"")},
-		{{&models[2], NULL, 1}, false, PAGE("", "false", "null", "null")},
-		{{NULL, &models[2], 1}, false, PAGE(B, "true", "\"b/two\"", "\"b/two\"")},
-		{{NULL, &models[2], 2}, false, PAGE(A "," B, "false", "\"a/gpt-4o-mini\"", "\"b/two\"")},
-		{{&models[0], &models[2], 5}, false, PAGE(B, "false", "\"b/two\"", "\"b/two\"")},
-		{{&models[2], &models[0], 5}, false, PAGE("", "false", "null", "null")},
-		{{NULL, NULL, 1}, true, PAGE(A, "true", "\"a/gpt-4o-mini\"", "\"a/gpt-4o-mini\"")},
-		{{&models[0], NULL, 1}, true, PAGE(C, "false", "\"three\"", "\"three\"")},
+		{{NULL, NULL, 20, NULL}, false, PAGE(A "," B "," C, "false", "\"a/gpt-4o-mini\"", "\"three\"")},
+		{{NULL, NULL, 3, NULL}, false, PAGE(A "," B "," C, "false", "\"a/gpt-4o-mini\"", "\"three\"")},
+		{{NULL, NULL, 2, NULL}, false, PAGE(A "," B, "true", "\"a/gpt-4o-mini\"", "\"b/two\"")},
+		{{&models[0], NULL, 1, NULL}, false, PAGE(B, "true", "\"b/two\"", "\"b/two\"")},
+		{{&models[1], NULL, 1, NULL}, false, PAGE(C, "false", "\"three\"", "\"three\"")},
+		{{&models[2], NULL, 1, NULL}, false, PAGE("", "false", "null", "null")},
+		{{NULL, &models[2], 1, NULL}, false, PAGE(B, "true", "\"b/two\"", "\"b/two\"")},
+		{{NULL, &models[2], 2, NULL}, false, PAGE(A "," B, "false", "\"a/gpt-4o-mini\"", "\"b/two\"")},
+		{{&models[0], &models[2], 5, NULL}, false, PAGE(B, "false", "\"b/two\"", "\"b/two\"")},
+		{{&models[2], &models[0], 5, NULL}, false, PAGE("", "false", "null", "null")},
+		{{NULL, NULL, 1, NULL}, true, PAGE(A, "true", "\"a/gpt-4o-mini\"", "\"a/gpt-4o-mini\"")},
+		{{&models[0], NULL, 1, NULL}, true, PAGE(C, "false", "\"three\"", "\"three\"")},
 	};
 	char *allowed[] = {(char[]){"a/*"}, (char[]){"three"}}, memory[1024];
 	struct key_settings key = {.models = {.count = 2, .list = allowed}};

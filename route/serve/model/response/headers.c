@@ -68,6 +68,9 @@ void headers_add_model(const struct model_call *call, struct text *headers)
 	if (call->payload.api == API_RESPONSES && slice_starts_with_nocase(call->base.receipt.agent, SLICE("codex")) &&
 		!call_is_paid_by_caller(call))
 		own_budget_add_codex_headers(&call->base, headers);
+	if (call->attempts.latest && call->request->status == 200 && call_is_from_claude_code(call) &&
+		!call_is_paid_by_caller(call))
+		own_budget_add_claude_headers(&call->base, call->attempts.latest->candidate->model, headers);
 	if (call->attempts.latest) {
 		add_route(call, call->attempts.latest->candidate->model, call->attempts.latest->dropped, headers);
 		add_providers_own(call, call->attempts.latest, headers);

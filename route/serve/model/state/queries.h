@@ -73,6 +73,11 @@ static inline bool call_is_at_fallback(const struct model_call *call)
 	return attempt && attempt->candidate->model != call->choice.named && call->choice.named;
 }
 
+static inline bool call_is_from_claude_code(const struct model_call *call)
+{
+	return call->payload.api == API_MESSAGES && slice_starts_with(call->base.receipt.agent, SLICE("claude-c"));
+}
+
 /* The value of `fallback_used` in a response's summary. */
 static inline bool call_used_fallback(const struct model_call *call)
 {

@@ -1,7 +1,7 @@
 // Secrets that the gateway shows only once. They belong to no page, so neither a failed refresh nor a reload takes them away.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { type Windows, setupBlock, setupFiles } from "../lib/agents";
+import { setupBlock, setupFiles } from "../lib/agents";
 import { asCurl } from "../lib/curl";
 import { useList } from "../lib/hooks";
 import { type Model, chatModelIds } from "../lib/objects";
@@ -12,7 +12,7 @@ import { Code } from "./values";
 
 type NewSecret = { secret: string } & (
   | { kind: "key"; id: string; name: string }
-  | { kind: "agents"; models: string[]; windows: Windows }
+  | { kind: "agents"; models: string[] }
   | { kind: "plain"; title: string; note: string }
 );
 type Of<Kind> = Extract<NewSecret, { kind: Kind }>;
@@ -64,8 +64,8 @@ function HandOver({ id, name, secret }: Of<"key">) {
   );
 }
 
-function AgentSetup({ secret, models, windows }: Of<"agents">) {
-  const setup = [location.origin, secret, models, windows] as const;
+function AgentSetup({ secret, models }: Of<"agents">) {
+  const setup = [location.origin, secret, models] as const;
   const [asFiles, setAsFiles] = useState(false);
   return (
     <Shown title={asFiles ? "Add this to your agents' settings" : "Paste this into your terminal"}>

@@ -33,8 +33,7 @@ async function connectAgent(choice: object) {
     ? (await ask<List<{ id: string; context_window?: number }>>("GET", "/v1/models")).data
     : [];
   const secret = await create({ name: `agents ${day(Date.now())}`, ...choice });
-  const windows = Object.fromEntries(models.map(({ id, context_window }) => [id, context_window]));
-  showSecret({ kind: "agents", secret, models: chatModelIds(models), windows });
+  showSecret({ kind: "agents", secret, models: chatModelIds(models) });
 }
 
 async function newKey(values: object) {

@@ -47,30 +47,21 @@ function claudeVariables(origin: string, secret: string, ids: string[]): Record<
   };
 }
 
-/** The context window of each model that has a known one, in tokens. */
-export type Windows = Record<string, number | undefined>;
-
-/** Lines of TOML. `key` is the provider's member that gives the key. Codex guesses the window of a model that it lacks. */
-function codexSettings(origin: string, key: string, ids: string[], windows: Windows) {
+/** Lines of TOML. `key` is the provider's member that gives the key. Codex itself knows only OpenAI's models. */
+function codexSettings(origin: string, key: string, ids: string[]) {
   const model = otherModel("Codex", ids);
-  const tokens = model && windows[model];
+  const catalog = model && !/gpt-\d/.test(model) ? `, model_catalog_url = ${json(`${origin}/v1/me/codex`)}` : "";
   return [
     ...(model ? [`model = ${json(model)}`] : []),
-    ...(typeof tokens === "number" ? [`model_context_window = ${tokens}`] : []),
     'model_provider = "tollgate"',
-    `model_providers.tollgate = { name = "tollgate", base_url = ${json(`${origin}/v1`)}, ${key} }`,
+    `model_providers.tollgate = { name = "tollgate", base_url = ${json(`${origin}/v1`)}, ${key}${catalog} }`,
   ];
 }
 
 /** What to put into the agents' own settings, by each file's path in the home folder. It needs no shell or variable. */
-export const setupFiles = (origin: string, secret: string, ids: string[], windows: Windows = {}) => ({
+export const setupFiles = (origin: string, secret: string, ids: string[]) => ({
   ".claude/settings.json": json({ promptCacheTtl: "1h", env: claudeVariables(origin, secret, ids) }, null, 2),
-  ".codex/config.toml": codexSettings(
-    origin,
-    `http_headers = { Authorization = "Bearer ${secret}" }`,
-    ids,
-    windows,
-  ).join("\n"),
+  ".codex/config.toml": codexSettings(origin, `http_headers = { Authorization = "Bearer ${secret}" }`, ids).join("\n"),
 });
 
 /**
@@ -115,9 +106,9 @@ const codexFunction = (settings: string[]) => `function codex { (
 ) }`;
 
 /** Each value stands within one line of a quoted here-document, as JSON or as a quoted word, so it stays text. */
-export function setupBlock(origin: string, secret: string, ids: string[], windows: Windows = {}) {
+export function setupBlock(origin: string, secret: string, ids: string[]) {
   const env = claudeVariables(origin, secret, ids);
-  const codex = codexSettings(origin, 'env_key = "TOLLGATE_KEY"', ids, windows);
+  const codex = codexSettings(origin, 'env_key = "TOLLGATE_KEY"', ids);
   return `sh -eu <<'SETUP' && . ~/.config/tollgate/shell
 umask 077
 codex=\${CODEX_HOME:-$HOME/.codex}

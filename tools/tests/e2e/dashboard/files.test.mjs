@@ -50,11 +50,11 @@ const tests = {
     assert.deepEqual(chosen(["qwen3.5"]), ["qwen3.5", "qwen3.5"]);
   },
 
-  "Codex is told the context window of a model that is set for it"() {
-    const codex = (id, tokens) => setupFiles("http://a", "gw_user_a", [id], { [id]: tokens })[".codex/config.toml"];
-    assert.match(codex("claude-haiku-4-5", 200000), /^model = "claude-haiku-4-5"\nmodel_context_window = 200000$/m);
-    assert.doesNotMatch(codex("qwen3.5") + codex("gpt-6.3-astra", 1050000), /window/);
-    assert.match(setupBlock("http://a", "gw_user_a", ["m"], { m: 8000 }), /^model_context_window = 8000$/m);
+  "Codex gets the gateway's catalog for another maker's model"() {
+    const codex = (id) => setupFiles("http://a", "gw_user_a", [id])[".codex/config.toml"];
+    assert.match(codex("claude-haiku-4-5"), /model_catalog_url = "http:\/\/a\/v1\/me\/codex"/);
+    assert.doesNotMatch(codex("gpt-5.5") + codex("gpt-6.3-astra"), /catalog/);
+    assert.match(setupBlock("http://a", "gw_user_a", ["m"]), /model_catalog_url/);
   },
 
   async "a model's name stays text in the block that a developer pastes"() {

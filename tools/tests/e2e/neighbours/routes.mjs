@@ -286,6 +286,7 @@ export const ROUTES = {
   "GET /v1/me/device-codes/{id}": { ...forPeople, request: "GET /v1/me/device-codes/a" },
   "POST /v1/me/device-codes/{id}": { ...forPeople, request: "POST /v1/me/device-codes/a" },
   "DELETE /v1/me/device-codes/{id}": { ...forPeople, request: "DELETE /v1/me/device-codes/a" },
+  "GET /v1/me/codex": {},
   "GET /v1/me/opencode": {},
   "GET /managed/settings": { outcome: /404/ },
   "GET /.well-known/oauth-authorization-server": { outcome: /404/ },

@@ -138,7 +138,8 @@ async function walkDeviceFlow(call, own, person) {
   const grant_type = "urn:ietf:params:oauth:grant-type:device_code";
   const { access_token: key } = await form("token", { grant_type, device_code });
   await own.reload({ agents: { claude_code: { model: "m" } } });
-  for (const path of ["/managed/settings", "/v1/me/opencode"]) await call("GET", path, undefined, { key });
+  for (const path of ["/managed/settings", "/v1/me/codex", "/v1/me/opencode"])
+    await call("GET", path, undefined, { key });
   for (const name of ["oauth-authorization-server", "opencode"]) await call("GET", `/.well-known/${name}`);
   await form("revoke", { token: key });
 }

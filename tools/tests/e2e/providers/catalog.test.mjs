@@ -82,7 +82,7 @@ const tests = {
     }
     const all = [];
     for await (const model of openai(world).models.list()) all.push(model.id);
-    assert.deepEqual(ids, all);
+    assert.deepEqual(ids.toSorted(), all.map((id) => id.replace(/^claude\/(?=claude-)/, "")).sort());
     const opus = await anthropic(world).models.retrieve("claude/claude-opus-5-5");
     assert.equal(opus.max_input_tokens, 1000000);
     assert.equal(opus.max_tokens, 128000);
