@@ -460,6 +460,17 @@ struct counter commit_sum_of_days(
 	return sum;
 }
 
+bool commit_next_spelling(
+	struct commit *commit, const char *workspace, const char *address, char spelling[static STORE_SPELLING_BYTES])
+{
+	bool is_found;
+
+	pthread_mutex_lock(&commit->counting);
+	is_found = counters_next_spelling(commit->counters, workspace, address, spelling);
+	pthread_mutex_unlock(&commit->counting);
+	return is_found;
+}
+
 int64_t commit_total_nusd(struct commit *commit, struct slice key)
 {
 	const struct counter *counter;

@@ -57,6 +57,8 @@ static inline int64_t commit_spend_nusd(
 {
 	return commit_sum_of_days(commit, dimension, name, from_day, to_day).spend_nusd;
 }
+bool commit_next_spelling(
+	struct commit *commit, const char *workspace, const char *address, char spelling[static STORE_SPELLING_BYTES]);
 int64_t commit_total_nusd(struct commit *commit, struct slice key); /* of a counter without a day */
 size_t commit_bytes(const struct commit *commit);                   /* of the last group's block */
 

@@ -1,6 +1,7 @@
 /* Running totals in a hash table: see counters.h for rows and bounds. */
 #include "store/counters_internal.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <xxhash.h>
@@ -8,6 +9,8 @@
 #include "core/clock.h"
 #include "core/heap.h"
 #include "core/pack.h"
+#include "core/text.h"
+#include "core/trie.h"
 
 enum counters_bounds {
 	PLAIN_VERSION = 1,
@@ -61,6 +64,7 @@ struct counters {
 	bool has_copied_recents; /* until then, a start needs the totals of users in memory */
 	uint8_t tags_beyond[TAG_OWNER_SLOTS]; /* rows beyond a workspace's bound, by the hash of their day and key */
 	struct entry *touched;
+	struct trie spellings; /* of users' addresses with capitals: the workspace, the address in lower case, and as it is */
 	counters_fetch *fetch; /* NULL: all that there is lies in memory */
 	void *fetch_context;
 };
@@ -84,6 +88,58 @@ static bool is_rest(struct slice key)
 static bool is_passing(struct slice key)
 {
 	return !is_rest(key) && (dimension_of(key) == COUNTER_USER || counter_has_days_alone(dimension_of(key)));
+}
+
+static void print_spellings_list(struct slice workspace, struct slice address, struct text *list)
+{
+	text_add(list, workspace);
+	text_char(list, '\0');
+	for (size_t i = 0; i < address.size; i++)
+		text_char(list, (char)tolower((unsigned char)address.data[i]));
+	text_char(list, '\0');
+}
+
+/*
+ * Clients make such names without end, so each workspace has a count. A name that finds no room counts only until its
+ * user's meter is made anew.
+ */
+static void note_spelling(struct counters *counters, struct slice key)
+{
+	enum { SPELLINGS_MAX = 1 << 16 };
+	struct slice user = slice_after(key, 2), workspace;
+	uintptr_t count;
+	LOCAL_TEXT(name, COUNTER_KEY_BYTES_MAX + STORE_SPELLING_BYTES);
+
+	if (key.data[0] != COUNTER_USER || is_rest(key))
+		return;
+	workspace = slice_cut(&user, '\0');
+	if (!user.size || user.size >= STORE_SPELLING_BYTES || !memchr(user.data, '@', user.size))
+		return;
+	print_spellings_list(workspace, user, &name);
+	if (memcmp(name.data + workspace.size + 1, user.data, user.size) == 0)
+		return;
+	text_add(&name, user);
+	count = (uintptr_t)trie_get(&counters->spellings, workspace);
+	if (count < SPELLINGS_MAX && !trie_find(&counters->spellings, text_slice(&name)) &&
+		trie_put(&counters->spellings, workspace, (void *)(count + 1), NULL))
+		(void)trie_put(&counters->spellings, text_slice(&name), NULL, NULL);
+}
+
+bool counters_next_spelling(const struct counters *counters, const char *workspace, const char *address,
+	char spelling[static STORE_SPELLING_BYTES])
+{
+	LOCAL_TEXT(name, COUNTER_KEY_BYTES_MAX + STORE_SPELLING_BYTES);
+	const struct trie_entry *entry;
+	size_t list_bytes;
+
+	print_spellings_list(slice_of_string(workspace), slice_of_string(address), &name);
+	list_bytes = name.size;
+	text_string(&name, spelling);
+	entry = trie_after(&counters->spellings, text_slice(&name));
+	if (!entry || !slice_starts_with(entry->name, slice_of(name.data, list_bytes)))
+		return false;
+	*(char *)mempcpy(spelling, entry->name.data + list_bytes, entry->name.size - list_bytes) = '\0';
+	return true;
 }
 
 static struct table *table_of(struct counters *counters, struct slice key)
@@ -257,6 +313,7 @@ static struct entry *new_entry(struct counters *counters, uint64_t hash, struct 
 
 	if ((is_of_day(key) || is_passing(key)) && !fetch_row(counters, key, &before))
 		return NULL;
+	note_spelling(counters, key);
 	entry = make_entry(table_of(counters, key), hash, key);
 	if (entry)
 		(void)fill_entry(entry, &before); /* calls go on, as in add_recent() */
@@ -340,6 +397,7 @@ void counters_close(struct counters *counters)
 {
 	close_table(&counters->totals);
 	close_table(&counters->days);
+	trie_fini(&counters->spellings);
 	free(counters);
 }
 
@@ -436,6 +494,7 @@ int counters_load(struct counters *counters, struct slice key, struct slice valu
 
 	if (!is_key(key) || !read_row(value, &row))
 		return -EBADMSG;
+	note_spelling(counters, key);
 	/* These rows stay in the database until they are needed. */
 	if (counters->fetch && (is_of_day(key) ? !is_rest(key) : is_passing(key) && !has_current_calls(&row)))
 		return 0;

@@ -90,6 +90,15 @@ void counters_take_touched(struct counters *counters, counters_emit *emit, void 
 /* Every row; and what a row of that key holds (NULL: nothing). For the check. */
 void counters_each(const struct counters *counters, counters_emit *emit, void *context);
 const struct counter *counters_find(const struct counters *counters, struct slice key);
+
+/*
+ * Finds the users' names that differ from `address` at most in case, and have capitals. `spelling` is empty at first,
+ * and then has the last one found. False: there is no further one.
+ */
+enum { STORE_SPELLING_BYTES = 160 };
+bool counters_next_spelling(const struct counters *counters, const char *workspace, const char *address,
+	char spelling[static STORE_SPELLING_BYTES]);
+
 bool counters_has_rest(const struct counters *counters);
 
 /* The calls of each key, team, workspace, endpoint and user in its current day and hour. Once, at the start. */

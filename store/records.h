@@ -23,6 +23,7 @@ enum record_table {
 	RECORDS_OBJECTS = 'j',   /* route/control/tenancy/replication/stored_object.h */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',  /* and 'r': rows of the ledger's own (ledger.h) */
+	RECORDS_LINKS = 'L',   /* between a person's ids */
 	RECORDS_SECRETS = 's', /* the SHA-256 of secrets that exist or existed */
 	RECORDS_SCIM_USERS = 'S',
 	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/outputs/notify/watch.h */

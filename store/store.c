@@ -149,6 +149,12 @@ uint64_t store_free_tokens(
 		    : 0;
 }
 
+bool store_next_spelling(const struct store *store, const char *workspace, const char *address,
+	char spelling[static STORE_SPELLING_BYTES])
+{
+	return commit_next_spelling(store->commit, workspace, address, spelling);
+}
+
 int64_t store_total_nusd(
 	const struct store *store, enum counter_dimension dimension, struct slice first, struct slice second)
 {

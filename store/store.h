@@ -194,7 +194,11 @@ void store_sealed_fini(struct store_sealed *sealed);
 const struct recent *store_recent(
 	const struct store *store, enum counter_dimension dimension, struct slice first, struct slice second);
 
-/* The same of all receipts, without a day. */
+/* As counters_next_spelling(). Any thread. */
+bool store_next_spelling(const struct store *store, const char *workspace, const char *address,
+	char spelling[static STORE_SPELLING_BYTES]);
+
+/* As store_spend_nusd(), of all receipts, without a day. */
 int64_t store_total_nusd(
 	const struct store *store, enum counter_dimension dimension, struct slice first, struct slice second);
 

@@ -16,6 +16,7 @@ enum token_fault {
 	TOKEN_EARLY,
 	TOKEN_SIGNATURE,
 	TOKEN_UNKNOWN_KEY,
+	TOKEN_UNVERIFIED, /* Its address is somebody else's. */
 	/* These two say nothing against the token. */
 	TOKEN_ISSUER_DOWN,
 	TOKEN_BUSY,

@@ -22,8 +22,8 @@ static bool is_rewritten(struct slice name)
 
 static bool is_kept(const struct issuer_settings *issuer, struct slice name)
 {
-	const char *const always[] = {
-		"iss", "aud", "client_id", "sub", "iat", "hasgroups", issuer->user_claim, issuer->name_claim};
+	const char *const always[] = {"iss", "aud", "client_id", "sub", "iat", "hasgroups", "email_verified",
+		issuer->user_claim, issuer->name_claim};
 
 	for (size_t i = 0; i < countof(always); i++)
 		if (leads_into(always[i], name))

@@ -315,12 +315,30 @@ size_t person_prefix_bytes(const struct caller_settings *callers, struct slice i
 	return bytes;
 }
 
-static bool take_name(struct slice name, struct person *person)
+/* `copy` is zeroed. */
+static bool take_name(struct slice name, char copy[static PERSON_NAME_BYTES])
 {
-	if (name.size >= sizeof(person->name) || !check_label(name))
+	if (name.size >= PERSON_NAME_BYTES || !check_label(name))
 		return false;
-	memcpy(person->name, name.data, name.size);
+	memcpy(copy, name.data, name.size);
 	return true;
+}
+
+void person_read_shown(const struct caller_settings *callers, const struct json_parser *claims,
+	const struct person *person, uint64_t wall_ns, struct person_shown *shown)
+{
+	const json_ref verified = json_member(claims, 0, SLICE("email_verified"));
+	const struct slice email = claim_text(claims, "email");
+
+	*shown = (struct person_shown){.issued_ns = wall_ns,
+		.is_verified = is_or_lists(claims, verified, SLICE("true")),
+		.is_unverified = is_or_lists(claims, verified, SLICE("false")),
+		.email_is_id = slice_equal_nocase(email, claim_text(claims, person->issuer->user_claim))};
+	if (!person_make_id(callers, person->issuer, claim_text(claims, "sub"), shown->subject))
+		memcpy(shown->subject, person->user, sizeof(shown->subject));
+	take_name(email, shown->addresses[SHOWN_EMAIL]);
+	take_name(claim_text(claims, person->issuer->name_claim), shown->addresses[SHOWN_NAME]);
+	read_date(claims, json_member(claims, 0, SLICE("iat")), &shown->issued_ns);
 }
 
 /*
@@ -331,11 +349,11 @@ static void read_name(const struct json_parser *json, struct person *person)
 {
 	static const char *const usual[] = {"email", "preferred_username", "name"};
 
-	person->reports_name = take_name(claim_text(json, person->issuer->name_claim), person);
+	person->reports_name = take_name(claim_text(json, person->issuer->name_claim), person->name);
 	if (person->reports_name)
 		return;
 	for (size_t i = 0; i < countof(usual); i++)
-		if (take_name(claim_text(json, usual[i]), person))
+		if (take_name(claim_text(json, usual[i]), person->name))
 			return;
 	memcpy(person->name, person->user, sizeof(person->name));
 }

@@ -31,6 +31,21 @@ struct person {
 enum token_fault person_read(const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns,
 	struct person *person);
 
+enum { SHOWN_EMAIL, SHOWN_NAME, SHOWN_ADDRESSES };
+
+/* What a token shows of its person beside their id. Texts that it lacks are empty. */
+struct person_shown {
+	char subject[PERSON_NAME_BYTES];                    /* its `sub`, made into an id; or else their id */
+	char addresses[SHOWN_ADDRESSES][PERSON_NAME_BYTES]; /* its `email` and its name_claim, which may be none */
+	uint64_t issued_ns;
+	bool is_verified, is_unverified; /* Neither is set if it has no `email_verified`. */
+	bool email_is_id;
+};
+
+/* For a token that person_read() has found good. One without `iat` counts as issued at `wall_ns`. */
+void person_read_shown(const struct caller_settings *callers, const struct json_parser *claims,
+	const struct person *person, uint64_t wall_ns, struct person_shown *shown);
+
 /* The part of person_read() that finds the key and the role. `person` has its issuer, and is otherwise zeroed. */
 void person_apply_rules(const struct json_parser *json, struct person *person);
 

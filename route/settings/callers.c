@@ -208,6 +208,25 @@ static const struct schema_field scim_user_fields[] = {
 const struct schema scim_user_schema = SCHEMA(scim_user_fields);
 const struct schema scim_user_shown_schema = {scim_user_fields, SCIM_USER_SHOWN_FIELDS};
 
+const char *const link_source_names[] = {"token", "scim", "admin", nullptr};
+
+#define ROW_LINKED(n) ROW_REQUIRED(#n, struct person_link, n, check_label, EXPECTED_LABEL, "")
+
+enum { LINK_SHOWN_FIELDS = 3 };
+static const struct schema_field link_fields[] = {
+	ROW_LINKED(name),
+	ROW_LINKED(person),
+	ROW_ENUM("source", struct person_link, source, link_source_names, "token"),
+	ROW_TEXT("spelling", struct person_link, spelling),
+	ROW_TEXT("subject", struct person_link, subject),
+	ROW_TEXT("earlier", struct person_link, earlier),
+	ROW_INT("issued_ns", struct person_link, issued_ns, 0, INT64_MAX, "0"),
+	ROW_INT("passed_ns", struct person_link, passed_ns, 0, INT64_MAX, "0"),
+	ROW_BOOL("unverified", struct person_link, is_unverified, "false"),
+};
+const struct schema link_schema = SCHEMA(link_fields);
+const struct schema link_shown_schema = {link_fields, LINK_SHOWN_FIELDS};
+
 /* ---- checks ---- */
 
 /* Each walks the nodes of a list beside its items. After a wrong list there are none. */

@@ -644,8 +644,15 @@ static const char *const admin_span_names[] = {"nobody", "team_admin", "workspac
 static const struct schema_field afterwards_fields[] = {
 	ROW_INHERITED(budget, struct person_afterwards, person_budget_schema, finish_budget_of_person, NULL),
 	ROW_INHERITED(limits, struct person_afterwards, person_limit_schema, finish_limits_of_person, NULL),
+	{.name = "until",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct person_afterwards, until_ns),
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339},
 };
-static const struct schema afterwards_schema = SCHEMA(afterwards_fields);
+static const struct schema step_schema = SCHEMA(afterwards_fields);
+static const struct schema afterwards_schema = {afterwards_fields, countof(afterwards_fields) - 1};
 
 /* What a change may say comes first. The gateway writes the rest. */
 enum { PERSON_PATCH_FIELDS = 4 };
@@ -660,7 +667,7 @@ static const struct schema_field person_fields[] = {
 		.parse = parse_rfc3339,
 		.print = print_time_or_null,
 		.expected = EXPECTED_RFC3339,
-		.meaning = "When the budget and the limits end. Unset: never."},
+		.meaning = "When the amounts that a change sets end. Unset: never."},
 	ROW_BOOL("disabled", struct person_settings, disabled, "false",
 		"Each request that names them gets 403 `user_disabled`. Their calls in flight end, and so may their "
 		"[admin role](../offboarding.md#admins)."),
@@ -669,6 +676,10 @@ static const struct schema_field person_fields[] = {
 	ROW_NAME("team", struct person_settings, team, NULL, "The team for whose keys the settings hold."),
 	ROW_INT("owner_birth_ns", struct person_settings, owner_birth_ns, 0, INT64_MAX, "0"),
 	ROW_INHERITED(afterwards, struct person_settings, afterwards_schema, NULL, NULL),
+	{.name = "steps",
+		.type = SCHEMA_LIST,
+		MEMBER_ITEMS(struct person_settings, steps, step_count, step_schema),
+		.max = PERSON_STEPS_MAX},
 	ROW_ENUM("offboarded_by", struct person_settings, offboarded_by, admin_span_names, "nobody"), /* last */
 };
 const struct schema person_schema = SCHEMA(person_fields);

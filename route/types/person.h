@@ -13,16 +13,34 @@ static inline bool admin_outranks(enum admin_span admin, enum admin_role role, e
 	return role != ROLE_OWNER && (span < admin || (span == admin && role < ROLE_ADMIN));
 }
 
+/* That an id counts under another one, or who has brought it: see route/control/tenancy/person_ids.h. */
+struct person_link {
+	char *name, *person; /* An address is in lower case. They are equal if the name counts under itself. */
+	char *spelling;      /* of a token's own id; else NULL */
+	char *subject;       /* the `sub` of the token that brought it, as an id; NULL: none did */
+	char *earlier;       /* who had it until passed_ns; NULL: nobody */
+	uint64_t issued_ns, passed_ns; /* wall. The first is that of the token, or of SCIM's request. */
+	enum link_source { LINKED_BY_TOKEN, LINKED_BY_SCIM, LINKED_BY_ADMIN } source;
+	bool is_unverified;
+	char id[PERSON_DIGEST_BYTES]; /* of the name */
+};
+
+extern const char *const link_source_names[];
+
+constexpr unsigned PERSON_STEPS_MAX = 7;
+
 /* What an admin has set for one end user: in the whole workspace, or for the keys of one team. */
 struct person_settings {
 	char *user, *workspace, *team; /* `team` NULL: in the whole workspace */
 	struct budget_settings budget;
 	struct limit_settings limits;
-	uint64_t until_ns;         /* wall, when the budget and the limits end; 0: never */
-	struct person_afterwards { /* what they had for good before, which returns at until_ns */
+	uint64_t until_ns;         /* wall, when the first of these amounts ends; 0: never */
+	struct person_afterwards { /* what they have for good, once all amounts have ended */
 		struct budget_settings budget;
 		struct limit_settings limits;
-	} afterwards;
+		uint64_t until_ns; /* of a step */
+	} afterwards, *steps;      /* The steps come between the two, if the amounts have several ends. */
+	unsigned step_count;
 	bool disabled;
 	/* The role of the whole gateway's admin who disabled them. Their own roles up to it have ended. 0: none did. */
 	enum admin_role disabled_by;
@@ -35,6 +53,23 @@ struct person_settings {
 static inline bool person_has_lapsed(const struct person_settings *person, uint64_t wall_ns)
 {
 	return person->until_ns && person->until_ns <= wall_ns;
+}
+
+struct person_phase {
+	const struct budget_settings *budget;
+	const struct limit_settings *limits;
+	uint64_t until_ns; /* 0: it is the last */
+};
+
+static inline struct person_phase person_phase_at(const struct person_settings *person, uint64_t wall_ns)
+{
+	if (!person_has_lapsed(person, wall_ns))
+		return (struct person_phase){&person->budget, &person->limits, person->until_ns};
+	for (unsigned i = 0; i < person->step_count; i++)
+		if (person->steps[i].until_ns > wall_ns)
+			return (struct person_phase){
+				&person->steps[i].budget, &person->steps[i].limits, person->steps[i].until_ns};
+	return (struct person_phase){&person->afterwards.budget, &person->afterwards.limits, 0};
 }
 
 /* The fields that are inherited one by one. The bits of `unlimited` have the same order. */
@@ -71,7 +106,8 @@ static inline bool person_has_afterwards(const struct person_settings *person)
 /* Whether their budget and limits have ended, and nothing has taken their place. */
 static inline bool person_has_ended(const struct person_settings *person, uint64_t wall_ns)
 {
-	return person_has_lapsed(person, wall_ns) && !person_has_afterwards(person);
+	return person_has_lapsed(person, wall_ns) && !person_phase_at(person, wall_ns).until_ns &&
+	       !person_has_afterwards(person);
 }
 
 /* Whose amount or limit applies to a person: the first that gives one, or says that there is none. */

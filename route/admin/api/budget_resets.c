@@ -14,6 +14,7 @@
 #include "route/metering/money/budget_report.h"
 #include "route/metering/money/calendar.h"
 #include "route/serve/request/authenticate.h"
+#include "route/serve/request/disabled_user.h"
 #include "route/settings/text.h"
 
 #include <errno.h>
@@ -38,6 +39,7 @@ struct reset {
 	enum budget_window window;
 	uint32_t moment;
 	struct limit_user_opening user;
+	char person[PERSON_NAME_BYTES]; /* room for `id` */
 	struct tenancy_ask ask;
 	struct limit_reset limit;
 };
@@ -483,6 +485,7 @@ static void start_for_user(struct reset *reset)
 	}
 	if (!admin_reaches(request, TENANT_PERSON, &(struct person_settings){.workspace = workspace->id}, REACH_FULL))
 		return;
+	reset->id = request_resolve_user(request, reset->id, reset->person);
 	reset->owner = (struct budget_owner){
 		BUDGET_USER, reset->id, NULL, workspace->id, workspace->users.budget.time_zone, NULL};
 	reset->user = (struct limit_user_opening){.binding = {worker->limits->book, worker->services->store, workspace,

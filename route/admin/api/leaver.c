@@ -1,7 +1,7 @@
 /*
  * The routes for somebody who leaves. DELETE /admin/people/{id}/accounts forgets their accounts at the MCP servers of a
- * workspace, one by one. POST /admin/people/{id}/offboard does so after the tenancy's change, which puts the accounts
- * out of use, and so does SCIM.
+ * workspace, one by one. POST /admin/people/{id}/offboard does so for all their ids after the tenancy's change, which
+ * puts the accounts out of use, and so does SCIM.
  */
 #include "route/admin/api/admin.h"
 
@@ -21,14 +21,16 @@ struct forgetting {
 	struct account_ask ask;
 	struct request *request;
 	struct admin_ask *audit;
-	const struct workspace_settings *workspace;
-	struct slice user;        /* a NUL follows it */
-	unsigned project, server; /* the next to look at */
+	const struct workspace_settings *workspace; /* NULL: all of the admin's */
+	struct slice user;                          /* as the path has it; a NUL follows it */
+	struct trie ids;                            /* whose accounts are to go */
+	struct slice id;                            /* the one at hand; a NUL follows it */
+	unsigned project, server;                   /* the next to look at */
 	uint64_t deleted;
+	const char *last_workspace; /* in which one was deleted */
 	struct text answer;
 	struct tenancy_ask offboarding; /* which came first, if it has an answer */
-	/* For SCIM, which has no `workspace`. */
-	const struct trie *people;
+	/* For SCIM. */
 	leavers_forgotten *done;
 	void *context;
 };
@@ -41,7 +43,9 @@ static bool find_next_server(struct forgetting *forgetting)
 
 	for (; forgetting->project < settings->project_count; forgetting->project++, forgetting->server = 0) {
 		ask->project = &settings->projects[forgetting->project];
-		if (forgetting->workspace && strcmp(ask->project->workspace, forgetting->workspace->id) != 0)
+		if (forgetting->workspace ? strcmp(ask->project->workspace, forgetting->workspace->id) != 0
+					  : !bounds_cover(forgetting->request->admin.bounds,
+						    slice_of_string(ask->project->workspace), SLICE_NONE))
 			continue;
 		while (forgetting->server < ask->project->server_count) {
 			ask->server = &ask->project->servers[forgetting->server++];
@@ -84,6 +88,7 @@ static void conclude(struct forgetting *forgetting, bool has_forgotten_all)
 {
 	struct text *json = &forgetting->answer;
 	const bool offboards = forgetting->offboarding.answer;
+	const char *workspace = forgetting->workspace ? forgetting->workspace->id : NULL;
 	struct slice answer = offboards ? print_offboarded(forgetting, has_forgotten_all) : SLICE_NONE;
 
 	if (offboards && (!forgetting->deleted || !answer.data)) {
@@ -92,7 +97,7 @@ static void conclude(struct forgetting *forgetting, bool has_forgotten_all)
 		return;
 	}
 	text_char(json, '{');
-	json_put_string(json, "workspace", forgetting->workspace->id);
+	json_put_string(json, "workspace", workspace);
 	json_put_text(json, "id", forgetting->user);
 	json_put_u64(json, "deleted", forgetting->deleted);
 	text_char(json, '}');
@@ -101,24 +106,41 @@ static void conclude(struct forgetting *forgetting, bool has_forgotten_all)
 			.verb = "forget_accounts",
 			.object = forgetting->user,
 			.after = text_slice(json),
-			.workspace = forgetting->workspace->id},
+			.workspace = workspace ? workspace : forgetting->last_workspace},
 		offboards ? answer : text_slice(json));
 }
 
-static void forget_account(struct forgetting *forgetting)
+/* `why` is NULL if all accounts are forgotten. */
+static void end(struct forgetting *forgetting, const char *why)
 {
-	forgetting->ask.id = account_id_of(NULL, forgetting->user.data, forgetting->ask.server);
-	request_hold(forgetting->request);
-	account_ask_start(forgetting->request->worker->services->accounts, &forgetting->ask);
+	struct request *request = forgetting->request;
+
+	trie_fini(&forgetting->ids);
+	if (forgetting->done)
+		forgetting->done(forgetting->context, !why);
+	else if (!why || forgetting->offboarding.answer)
+		conclude(forgetting, !why);
+	else if (!request->gone)
+		request_refuse_overloaded(request, SLICE("overloaded"),
+			arena_format(&request->arena, SLICE(""), "Some accounts may be left: %s. Try again.", why));
 }
 
 /* It goes on when the client has left, so that what was forgotten is in the audit log. */
 static void go_on(struct forgetting *forgetting)
 {
-	if (CONFIG(MCP_GATEWAY) && forgetting->workspace && find_next_server(forgetting))
-		forget_account(forgetting);
-	else
-		conclude(forgetting, true);
+	while (!CONFIG(MCP_GATEWAY) || !forgetting->id.size || !find_next_server(forgetting)) {
+		const struct trie_entry *next = trie_after(&forgetting->ids, forgetting->id);
+
+		forgetting->id = next ? arena_copy(&forgetting->request->arena, next->name) : SLICE_NONE;
+		forgetting->project = forgetting->server = 0;
+		if (!forgetting->id.data) {
+			end(forgetting, next ? "memory is out" : NULL);
+			return;
+		}
+	}
+	forgetting->ask.id = account_id_of(NULL, forgetting->id.data, forgetting->ask.server);
+	request_hold(forgetting->request);
+	account_ask_start(forgetting->request->worker->services->accounts, &forgetting->ask);
 }
 
 static void on_forgotten(struct account_ask *ask)
@@ -127,14 +149,12 @@ static void on_forgotten(struct account_ask *ask)
 	struct request *request = forgetting->request;
 
 	forgetting->deleted += ask->was_connected;
+	if (ask->was_connected)
+		forgetting->last_workspace = ask->project->workspace;
 	if (ask->result == 0)
 		go_on(forgetting);
-	else if (forgetting->offboarding.answer)
-		conclude(forgetting, false);
-	else if (!request->gone)
-		request_refuse_overloaded(request, SLICE("overloaded"),
-			arena_format(
-				&request->arena, SLICE(""), "Some accounts may be left: %s. Try again.", ask->why));
+	else
+		end(forgetting, ask->why);
 	request_release(request);
 }
 
@@ -185,38 +205,15 @@ static void admin_forget_accounts(struct request *request)
 {
 	struct forgetting *forgetting = make_forgetting(request);
 
-	if (forgetting && read_request(forgetting))
+	if (!forgetting || !read_request(forgetting))
+		return;
+	if (trie_put(&forgetting->ids, forgetting->user, NULL, NULL))
 		go_on(forgetting);
+	else
+		request_refuse_memory(request);
 }
 
 /* ---- SCIM's leavers ---- */
-
-static void go_on_with_leavers(struct forgetting *forgetting)
-{
-	while (!CONFIG(MCP_GATEWAY) || !forgetting->user.size || !find_next_server(forgetting)) {
-		const struct trie_entry *next = trie_after(forgetting->people, forgetting->user);
-
-		forgetting->user = next ? arena_copy(&forgetting->request->arena, next->name) : SLICE_NONE;
-		forgetting->project = forgetting->server = 0;
-		if (!forgetting->user.data) {
-			forgetting->done(forgetting->context, !next);
-			return;
-		}
-	}
-	forget_account(forgetting);
-}
-
-static void on_leaver_forgotten(struct account_ask *ask)
-{
-	struct forgetting *forgetting = container_of(ask, struct forgetting, ask);
-	struct request *request = forgetting->request;
-
-	if (ask->result == 0)
-		go_on_with_leavers(forgetting);
-	else
-		forgetting->done(forgetting->context, false);
-	request_release(request);
-}
 
 void admin_forget_leavers(struct request *request, const struct trie *people, leavers_forgotten *done, void *context)
 {
@@ -228,27 +225,30 @@ void admin_forget_leavers(struct request *request, const struct trie *people, le
 		return;
 	}
 	*forgetting = (struct forgetting){.ask = {.shard = request->worker->shard,
-						  .done = on_leaver_forgotten,
+						  .done = on_forgotten,
 						  .verb = ACCOUNT_FORGET,
 						  .snapshot = request->snapshot},
 		.request = request,
-		.people = people,
+		.ids = trie_share(people),
 		.done = done,
 		.context = context};
-	go_on_with_leavers(forgetting);
+	go_on(forgetting);
 }
 
 /* ---- offboarding ---- */
 
 /* Accounts belong to no team, so they stay when a person leaves only a team. */
-static const struct workspace_settings *find_left_workspace(struct request *request, struct slice query)
+static void find_left_workspace(struct forgetting *forgetting, struct slice query)
 {
-	struct slice name, workspace = bounds_default_workspace(request->admin.bounds, NULL);
+	struct request *request = forgetting->request;
+	struct slice name, value;
 
-	while (request_next_parameter(request, &query, &name, &workspace))
-		if (slice_equal(name, SLICE("team")))
-			return NULL;
-	return tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, workspace);
+	while (request_next_parameter(request, &query, &name, &value)) {
+		if (slice_equal(name, SLICE("workspace")))
+			forgetting->workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, value);
+		if (!forgetting->workspace || slice_equal(name, SLICE("team")))
+			trie_fini(&forgetting->ids);
+	}
 }
 
 static void on_offboarded(struct tenancy_ask *ask)
@@ -257,9 +257,10 @@ static void on_offboarded(struct tenancy_ask *ask)
 	struct request *request = forgetting->request;
 
 	if (ask->answer) {
-		forgetting->workspace = find_left_workspace(request, ask->query);
+		find_left_workspace(forgetting, ask->query);
 		go_on(forgetting);
 	} else {
+		trie_fini(&forgetting->ids);
 		free_answer(ask);
 		if (!request->gone)
 			page_refuse_ask(request, ask);
@@ -280,7 +281,8 @@ void admin_offboard(struct request *request, struct slice trail)
 		.kind = TENANT_PERSON,
 		.id = forgetting->user,
 		.query = arena_copy(&request->arena, request->http->head.query),
-		.trail = trail};
+		.trail = trail,
+		.offboarded = &forgetting->ids};
 	if (!ask->query.data || !trail.data || !admin_read_if_match(request, ask)) {
 		request_refuse_memory(request);
 		return;

@@ -73,6 +73,21 @@ static void choose_place(struct people_page *page)
 		page->terms.team = SLICE_NONE;
 }
 
+/* The store filters by one exact name. Somebody who may have several is picked out of the workspace's people. */
+static bool choose_person(struct people_page *page, struct slice id)
+{
+	struct request *request = page->request;
+	struct person_id_list ids;
+
+	person_list_ids(&request->snapshot->keys->people.ids, id, &ids);
+	page->person = arena_copy(&request->arena, ids.count ? slice_of_string(ids.memory) : id);
+	if (ids.count > 1 || (ids.count && person_is_address(id)))
+		page->terms.search = page->person;
+	else
+		page->query.filter.equals[DIMENSION_USER] = page->person;
+	return page->person.data;
+}
+
 struct people_page *people_page_read(struct request *request, struct slice parameters, struct slice *wrong)
 {
 	struct people_page *page = arena_zalloc(&request->arena, sizeof(*page));
@@ -85,8 +100,8 @@ struct people_page *people_page_read(struct request *request, struct slice param
 	page->is_one = slice_ends_with(request->route->path, SLICE("*"));
 	page->limit = ROWS_DEFAULT;
 	page->query.filter.bounds = request->admin.bounds;
-	if (page->is_one)
-		page->query.filter.equals[DIMENSION_USER] = request_unescape(request, request->argument);
+	if (page->is_one && !choose_person(page, request_unescape(request, request->argument)))
+		return NULL;
 	while (request_next_parameter(request, &parameters, wrong, &value))
 		if (!set_parameter(page, *wrong, value))
 			return NULL;

@@ -21,7 +21,8 @@ struct people_page {
 	struct request *request;
 	struct store_query query;
 	struct people_query terms;
-	bool is_one; /* the path names a person */
+	bool is_one;         /* the path names a person */
+	struct slice person; /* then the id under which they count; else NULL data */
 	bool wants_rows;
 	struct slice team; /* whose settings are shown; NULL data: their own */
 	enum people_order order;

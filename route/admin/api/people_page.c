@@ -9,6 +9,7 @@
 #include "core/json_write.h"
 #include "route/admin/api/key_owner.h"
 #include "route/control/tenancy/people.h"
+#include "route/control/tenancy/person_amounts.h"
 #include "route/metering/limits/user.h"
 #include "route/metering/money/calendar.h"
 
@@ -32,6 +33,7 @@ struct view {
 	const struct person_seen *seen;
 	struct slice workspace_id;
 	const struct workspace_settings *workspace; /* NULL: it was deleted */
+	const char *team;                           /* whose settings apply; NULL: none */
 	const struct budget_settings *budget;       /* in `terms`; NULL: none applies */
 	struct person_terms terms;
 	struct model_budget_settings models[PERSON_MODELS_MAX]; /* of the terms */
@@ -49,11 +51,58 @@ static bool is_wanted(struct slice wanted, const char *value)
 	return !wanted.data || slice_equal(wanted, slice_of_string(value));
 }
 
+static const struct person_ids *ids_of(const struct people_page *page)
+{
+	return &page->request->snapshot->keys->people.ids;
+}
+
+static bool wants_person(const struct people_page *page, const char *id)
+{
+	return !page->is_one || person_is_same(ids_of(page), page->person, slice_of_string(id));
+}
+
+/* The receipts of an address that has changed hands in this window are not all its holder's. Their meter knows. */
+static void add_seen(const struct people_page *page, struct slice id, struct person_seen *sum, struct person_seen *more)
+{
+	const struct person_link *link = person_link_of(ids_of(page), id);
+	const uint64_t passed_ns = link ? link->passed_ns : 0;
+	const bool is_later = more->last_ns > MAX(sum->last_ns, passed_ns);
+
+	for (unsigned i = 0; i < PEOPLE_WINDOWS; i++)
+		if (passed_ns < page->terms.usual.starts_ns[i] || !passed_ns)
+			sum->spent_nusd[i] = add_nusd(sum->spent_nusd[i], more->spent_nusd[i]);
+	sum->in_team |= more->in_team && more->last_ns >= passed_ns;
+	sum->name = sum->name ? sum->name : more->name;
+	if (is_later && (more->team || !sum->team))
+		sum->team = more->team;
+	sum->last_ns = is_later ? more->last_ns : sum->last_ns;
+	more->in_team = false; /* which leaves it out of the page */
+}
+
+/* Receipts have the names that calls brought. This adds the rows of a person's other ids to their own. */
+static int join_ids(struct people_page *page)
+{
+	for (uint32_t number = page->seen.keys.count; number; number--) {
+		char key[PEOPLE_KEY_BYTES], memory[PERSON_NAME_BYTES];
+		const struct slice stored = names_at(&page->seen.keys, number);
+		struct slice id = slice_of(memcpy(key, stored.data, stored.size), stored.size);
+		const struct slice workspace = slice_cut(&id, '\0'), person = person_resolve(ids_of(page), id, memory);
+		const int sum =
+			person.data == id.data ? 0 : people_seen_add(&page->seen, workspace, person, UINT32_MAX);
+
+		if (sum < 0)
+			return sum;
+		if (sum && (uint32_t)sum != number)
+			add_seen(page, id, &page->seen.seen[sum - 1], &page->seen.seen[number - 1]);
+	}
+	return 0;
+}
+
 static int add_people_with_settings(struct people_page *page)
 {
 	const struct people *people = &page->request->snapshot->keys->people;
 	const struct slice *wanted = page->query.filter.equals;
-	const struct person_place first = {wanted[DIMENSION_WORKSPACE], wanted[DIMENSION_USER], SLICE_NONE};
+	const struct person_place first = {wanted[DIMENSION_WORKSPACE], page->person, SLICE_NONE};
 	const struct person_settings *person = page->is_one ? people_find(people, first) : NULL;
 
 	for (person = person ? person : people_after(people, first);
@@ -88,13 +137,15 @@ static int add_owner(struct people_page *page, const char *workspace, const char
 	struct person_seen **seen /* NULL afterwards: the page does not want them */)
 {
 	const struct slice *wanted = page->query.filter.equals;
+	char memory[PERSON_NAME_BYTES];
 	int number;
 
 	*seen = NULL;
-	if (!is_wanted(wanted[DIMENSION_WORKSPACE], workspace) || !is_wanted(wanted[DIMENSION_USER], user) ||
+	if (!is_wanted(wanted[DIMENSION_WORKSPACE], workspace) || !wants_person(page, user) ||
 		!is_wanted(page->terms.team, team))
 		return 0;
-	number = people_seen_add(&page->seen, slice_of_string(workspace), slice_of_string(user), UINT32_MAX);
+	number = people_seen_add(&page->seen, slice_of_string(workspace),
+		person_resolve(ids_of(page), slice_of_string(user), memory), UINT32_MAX);
 	if (number < 0)
 		return number;
 	*seen = &page->seen.seen[number - 1];
@@ -119,7 +170,7 @@ static int add_key_maker(struct people_page *page, struct json_parser *json, con
 	struct key_owner owner;
 	int rc;
 
-	if (!is_wanted(page->query.filter.equals[DIMENSION_USER], key->user))
+	if (!wants_person(page, key->user))
 		return 0;
 	rc = key_owner_read(request->settings, json, key, &owner);
 	if (rc == 0)
@@ -188,9 +239,10 @@ static void open_view(struct view *view, const struct people_page *page, const s
 	view->workspace = tenant_index_item(index, TENANT_WORKSPACE, view->workspace_id);
 	if (team && !is_wanted(view->workspace_id, team->workspace))
 		team = NULL; /* it has only taken the id of a deleted one */
+	view->team = team ? team->id : NULL;
 	if (view->workspace)
-		view->terms = people_terms(&index->people, view->workspace, team ? team->id : NULL, team, view->id,
-			page->request->received_wall_ns);
+		view->terms = people_terms(
+			&index->people, view->workspace, view->team, team, view->id, page->request->received_wall_ns);
 	people_list_models(&view->terms, view->models);
 	view->budget = view->terms.budget_source == SOURCE_NONE ? NULL : &view->terms.budget;
 }
@@ -312,24 +364,34 @@ static bool is_disabled(const struct view *view)
 }
 
 /* Leaves the entry open, at its value. */
-static struct text *begin_in_force(const char *field, const char *match, enum person_source source, struct text *json)
+static struct text *begin_in_force(
+	const struct view *view, const char *field, const char *match, enum person_source source, struct text *json)
 {
+	const struct request *request = view->page->request;
+	const struct person_place place = {
+		view->workspace_id, view->id, source == SOURCE_OWN ? SLICE_NONE : slice_of_string(view->team)};
+	const struct person_settings *own =
+		source < SOURCE_TEAM ? people_find(&request->snapshot->keys->people, place) : NULL;
+	const uint64_t end_ns =
+		own && own->until_ns ? person_amount_end_ns(own, field, match, request->received_wall_ns) : 0;
+
 	json_put_object(json, NULL);
 	json_put_string(json, "field", field);
 	if (match)
 		json_put_string(json, "match", match);
 	json_put_string(json, "source", person_source_names[source]);
+	if (end_ns)
+		json_put_time(json, "until", end_ns);
 	return json_put(json, "value");
 }
 
-static void print_bound_in_force(
-	const struct person_terms *terms, const struct model_budget_settings *bound, struct text *json)
+static void print_bound_in_force(const struct view *view, const struct model_budget_settings *bound, struct text *json)
 {
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		if (bound->nusd[window] < 0)
 			continue;
-		text_usd(begin_in_force(person_amount_names[window], bound->match,
-				 people_model_source(terms, bound->match, window), json),
+		text_usd(begin_in_force(view, person_amount_names[window], bound->match,
+				 people_model_source(&view->terms, bound->match, window), json),
 			bound->nusd[window]);
 		text_char(json, '}');
 	}
@@ -343,16 +405,16 @@ static void print_in_force(const struct view *view, struct text *json)
 	for (unsigned i = 0; view->budget && i < PERSON_AMOUNTS; i++) {
 		if (PERSON_AMOUNT(view->budget, i) < 0)
 			continue;
-		text_usd(begin_in_force(person_amount_names[i], NULL, terms->amount_sources[i], json),
+		text_usd(begin_in_force(view, person_amount_names[i], NULL, terms->amount_sources[i], json),
 			PERSON_AMOUNT(view->budget, i));
 		text_char(json, '}');
 	}
 	for (unsigned i = 0; i < terms->budget.model_count; i++)
-		print_bound_in_force(terms, &terms->budget.models[i], json);
+		print_bound_in_force(view, &terms->budget.models[i], json);
 	for (unsigned i = 0; i < PERSON_LIMITS; i++) {
 		if (!PERSON_LIMIT(&terms->limits, i))
 			continue;
-		text_u64(begin_in_force(person_limit_names[i], NULL, terms->limit_sources[i], json),
+		text_u64(begin_in_force(view, person_limit_names[i], NULL, terms->limit_sources[i], json),
 			PERSON_LIMIT(&terms->limits, i));
 		text_char(json, '}');
 	}
@@ -363,6 +425,21 @@ static const struct person_settings *own_settings(const struct view *view)
 {
 	return people_find(&view->page->request->snapshot->keys->people,
 		(struct person_place){view->workspace_id, view->id, view->page->team});
+}
+
+/* A limited admin's keys can claim any id, so that must not tell them an address. */
+static bool shows_ids(const struct people_page *page, const struct person_seen *seen)
+{
+	return !page->request->admin.bounds || seen->name;
+}
+
+static void print_ids(const struct view *view, struct text *json)
+{
+	struct person_id_list ids;
+
+	person_list_ids(ids_of(view->page), view->id, &ids);
+	ids.count = shows_ids(view->page, view->seen) ? ids.count : MIN(ids.count, 1);
+	people_print_ids(&ids, json);
 }
 
 static void print_person(const struct people_page *page, const struct entry *entry, struct text *json)
@@ -378,6 +455,7 @@ static void print_person(const struct people_page *page, const struct entry *ent
 		etag_of_person(own, etag);
 	json_put_text(json, "workspace", view.workspace_id);
 	json_put_text(json, "id", view.id);
+	print_ids(&view, json);
 	json_put_text_or_null(json, "name", names_at(&page->seen.labels, view.seen->name));
 	json_put_text_or_null(json, "team", names_at(&page->seen.labels, view.seen->team));
 	json_put_time_or_null(json, "last_seen", view.seen->last_ns);
@@ -439,14 +517,28 @@ static bool is_listed_with(struct slice id, struct slice search)
 	return people_text_has(search, SLICE("\uFFFD")) && people_text_has(person_id_as_listed(id, &listed), search);
 }
 
+static bool has_id_with(const struct people_page *page, struct slice id, struct slice search)
+{
+	struct person_id_list ids;
+
+	person_list_ids(ids_of(page), id, &ids);
+	for (unsigned i = 1; i < ids.count; i++)
+		if (people_text_has(slice_of_string(ids.of[i].name), search))
+			return true;
+	return false;
+}
+
 static bool is_found(const struct people_page *page, const struct entry *entry)
 {
 	struct slice id = entry->position.key, search = page->terms.search;
 
 	slice_cut(&id, '\0');
+	if (page->is_one)
+		return entry->seen->in_team && slice_equal(id, page->person);
 	return entry->seen->in_team &&
 	       (!search.size || people_text_has(id, search) || is_listed_with(id, search) ||
-		       people_text_has(names_at(&page->seen.labels, entry->seen->name), search));
+		       people_text_has(names_at(&page->seen.labels, entry->seen->name), search) ||
+		       (shows_ids(page, entry->seen) && has_id_with(page, id, search)));
 }
 
 /*
@@ -480,11 +572,17 @@ static size_t find_entries(const struct people_page *page, struct entry *entries
 	return count;
 }
 
-static size_t own_model_count(const struct view *view)
+/* Counts what takes as much room as a model budget: those of their own settings, their steps and their ids. */
+static size_t own_entry_count(const struct view *view)
 {
 	const struct person_settings *own = own_settings(view);
+	size_t count = own ? own->budget.model_count + own->afterwards.budget.model_count : 0;
+	struct person_id_list ids;
 
-	return own ? own->budget.model_count + own->afterwards.budget.model_count : 0;
+	for (unsigned i = 0; own && i < own->step_count; i++)
+		count += 1 + own->steps[i].budget.model_count;
+	person_list_ids(ids_of(view->page), view->id, &ids);
+	return count + ids.count;
 }
 
 /* A person's texts stand in their own members and in each window, and a byte may take six in JSON. */
@@ -500,7 +598,7 @@ static size_t json_bytes(const struct people_page *page, const struct entry *ent
 		open_view(&view, page, entry);
 		bytes += PERSON_JSON_BYTES + (1 + BUDGET_WINDOWS) * text_bytes +
 			 view.terms.budget.model_count * BUDGET_WINDOWS * (BOUND_JSON_BYTES + text_bytes) +
-			 own_model_count(&view) * BOUND_JSON_BYTES;
+			 own_entry_count(&view) * BOUND_JSON_BYTES;
 	}
 	return bytes;
 }
@@ -529,7 +627,9 @@ void people_page_make(struct people_page *page, size_t more_bytes)
 	struct entry *entries;
 
 	page->is_truncated = page->seen.keys.count >= PEOPLE_SEEN_MAX;
-	page->result = add_people_with_settings(page);
+	page->result = join_ids(page);
+	if (page->result == 0)
+		page->result = add_people_with_settings(page);
 	if (page->result == 0 && page->request->settings->access.callers.issuer_count)
 		page->result = add_admins(page);
 	if (page->result == 0)

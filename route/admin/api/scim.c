@@ -192,6 +192,26 @@ static void show_list(struct request *request)
 	request_answer_printed(request, MEDIA_SCIM, print_as_list);
 }
 
+static void print_no_groups(const struct request *, struct text *json)
+{
+	text_literal(json, "{\"schemas\":[\"" SCIM_LIST_SCHEMA
+			   "\"],\"totalResults\":0,\"startIndex\":1,\"itemsPerPage\":0,\"Resources\":[]}");
+}
+
+/* Some issuers list the groups before they send any user, and give up if that fails. */
+static void serve_groups(struct request *request)
+{
+	const struct slice message = SLICE("The gateway keeps no groups, since it reads them from each person's token. "
+					   "Turn off the provisioning of groups at your identity provider.");
+
+	if (request->route->method == HTTP_POST)
+		page_refuse(request, 400, SLICE("invalid_value"), message, SLICE_NONE);
+	else if (request->argument.data)
+		page_refuse(request, 404, SLICE("unknown_path"), message, SLICE_NONE);
+	else
+		request_answer_printed(request, MEDIA_SCIM, print_no_groups);
+}
+
 static void show_one(struct request *request)
 {
 	const struct slice id = request->route->print == print_user_type ? SLICE("User") : SLICE(SCIM_USER_SCHEMA);
@@ -214,6 +234,9 @@ static const struct route routes[] = {
 	{CHANGE(HTTP_PUT, "Users/*", SCIM_REPLACE)},
 	{CHANGE(HTTP_PATCH, "Users/*", SCIM_PATCH)},
 	{CHANGE(HTTP_DELETE, "Users/*", SCIM_DELETE)},
+	{ROUTE(HTTP_GET, "Groups", serve_groups)},
+	{ROUTE(HTTP_GET, "Groups/*", serve_groups)},
+	{ROUTE(HTTP_POST, "Groups", serve_groups), .body_bytes_max = ADMIN_BODY_BYTES},
 	{ROUTE(HTTP_GET, "ServiceProviderConfig", show_one), .print = print_config},
 	{ROUTE(HTTP_GET, "ResourceTypes", show_list), .print = print_user_type},
 	{ROUTE(HTTP_GET, "ResourceTypes/*", show_one), .print = print_user_type},
@@ -225,11 +248,6 @@ static const struct route routes[] = {
 const struct route *const scim_routes[] = {routes, NULL};
 
 /* ---- the status ---- */
-
-static bool is_of_issuer(const struct caller_settings *callers, const struct issuer_settings *issuer, struct slice id)
-{
-	return slice_equal(slice_of(id.data, person_prefix_bytes(callers, id)), slice_of_string(issuer->user_prefix));
-}
 
 /* Without memory for them, somebody is not counted. */
 static void add_person(struct trie *people, char *user)
@@ -251,7 +269,7 @@ static void print_issuer(const struct request *request, const struct issuer_sett
 
 	while ((key = tenant_walk_next(&keys)))
 		if (key->expires_at_ns > request->received_wall_ns &&
-			is_of_issuer(index->callers, issuer, slice_of_string(key->user)))
+			person_is_of_issuer(&keys.index->people.ids, key->user, issuer))
 			add_person(&people, key->user);
 	json_put_object(json, NULL);
 	json_put_string(json, "issuer", issuer->url);

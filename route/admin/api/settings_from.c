@@ -61,7 +61,8 @@ static void print_stored(const struct snapshot *snapshot, struct text *json)
 		[TENANT_PROJECT] = "projects",
 		[TENANT_PERSONAL_KEY] = "personal_keys",
 		[TENANT_PERSON] = "people",
-		[TENANT_SCIM_USER] = "scim_users"};
+		[TENANT_SCIM_USER] = "scim_users",
+		[TENANT_LINK] = "person_ids"};
 	_Static_assert(countof(names) == TENANT_KINDS, "each kind needs a name");
 
 	json_put_array(json, "store");

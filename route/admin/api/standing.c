@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "route/metering/limits/user.h"
 #include "route/metering/money/calendar.h"
+#include "route/serve/request/disabled_user.h"
 
 #include <errno.h>
 
@@ -15,6 +16,7 @@ struct asked {
 	struct slice ids, unseen_ids;
 	unsigned count;
 	struct limit_user_opening owner;
+	char owner_id[PERSON_NAME_BYTES];
 };
 
 /* The window with the least money left. */
@@ -59,7 +61,9 @@ static struct person_terms owner_terms(
 static void weigh_owner(const struct request *request, const struct limit_subject *subject,
 	const struct key_settings *key, struct tightest *tightest)
 {
-	const struct limit_entry *user = limit_user_find(request->worker->limits->book, key->workspace, key->user);
+	char memory[PERSON_NAME_BYTES];
+	const struct limit_entry *user = limit_user_find(
+		request->worker->limits->book, key->workspace, request_resolve_user(request, key->user, memory));
 	const struct person_terms terms = owner_terms(request, subject, key);
 	struct budget_scope scope;
 
@@ -165,16 +169,18 @@ static void open_next_owner(struct asked *asked)
 	while (asked->unseen_ids.size) {
 		const struct key_settings *key = take_key(request, &asked->unseen_ids);
 		const struct limit_subject *subject = subject_of(request, key);
+		const char *owner = subject && subject->workspace && key->user
+					    ? request_resolve_user(request, key->user, asked->owner_id)
+					    : NULL;
 		struct person_terms terms;
 
-		if (!subject || !subject->workspace || !key->user ||
-			limit_user_find(worker->limits->book, key->workspace, key->user))
+		if (!owner || limit_user_find(worker->limits->book, key->workspace, owner))
 			continue;
 		terms = owner_terms(request, subject, key);
 		if (!budget_has_amount(terms.budget.nusd))
 			continue;
 		asked->owner = (struct limit_user_opening){.binding = {worker->limits->book, worker->services->store,
-								   subject->workspace, key->user, .terms = terms},
+								   subject->workspace, owner, .terms = terms},
 			.shard = worker->shard,
 			.binding_thread = worker->services->tenancy_thread,
 			.done = on_owner_opened,

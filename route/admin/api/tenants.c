@@ -411,6 +411,8 @@ const struct route admin_tenants_routes[] = {
 	{TENANT_ROUTE(GET, "/admin/personal-keys/*", PERSONAL_KEY, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(DELETE, "/admin/personal-keys/*", PERSONAL_KEY, REMOVE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(PATCH, "/admin/people/*", PERSON, UPDATE, CHANGE_TEAMS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/people/*/link", LINK, LINK, CHANGE_TEAMS)},
+	{TENANT_ROUTE(POST, "/admin/people/*/part", LINK, PART, CHANGE_TEAMS)},
 	{ADMIN_ROUTE(HTTP_DELETE, "/admin/people/*", ACTION_CHANGE_TEAMS, unset_person), .subject = TENANT_PERSON,
 		.verb = TENANCY_UPDATE, .bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit), .bounds = BOUNDS_TENANTS},

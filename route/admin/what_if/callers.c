@@ -127,8 +127,8 @@ static uint64_t next_lapse_ns(const struct request *request, const struct receip
 		const struct person_settings *own = people_find(&request->snapshot->keys->people,
 			(struct person_place){slice_of_string(key->workspace), user, teams[i]});
 
-		if (own && own->until_ns > receipt->wall_ns)
-			next_ns = MIN(next_ns, own->until_ns);
+		if (own && person_phase_at(own, receipt->wall_ns).until_ns)
+			next_ns = MIN(next_ns, person_phase_at(own, receipt->wall_ns).until_ns);
 	}
 	return next_ns;
 }

@@ -107,13 +107,48 @@ static bool bind_people(const struct limit_binder *binder, const struct people *
 	return !person;
 }
 
+/* Binds what is in force where `row` is, which may be merged from the rows of several ids. */
+static bool bind_row(const struct limit_binder *binder, const struct people *people, const struct person_settings *row)
+{
+	const struct person_settings *in_force = people_find(people, person_place_of(row));
+
+	return in_force ? limit_bind_person(binder, in_force) : limit_unbind_person(binder, row);
+}
+
 static bool bind_changed_person(const struct limit_binder *binder, const struct tenancy_version *version)
 {
-	const struct person_settings *before =
-		tenant_index_item(version->previous->tenants, TENANT_PERSON, version->id);
-	const struct person_settings *after = tenant_index_item(version->tenants, TENANT_PERSON, version->id);
+	const struct person_settings *row = tenant_index_item(version->tenants, TENANT_PERSON, version->id);
 
-	return after ? limit_bind_person(binder, after) : !before || limit_unbind_person(binder, before);
+	if (!row)
+		row = tenant_index_item(version->previous->tenants, TENANT_PERSON, version->id);
+	return !row || bind_row(binder, &version->tenants->people, row);
+}
+
+/* Binds all ids of the link's person. The day on which an address has changed hands counts for its earlier holder. */
+static bool bind_link(const struct limit_binder *binder, const struct people *people, const struct person_link *link)
+{
+	struct person_id_list ids;
+	struct person_row_walk rows = {people, .ids = &ids};
+	bool good = true;
+
+	person_list_ids(&people->ids, slice_of_string(link->name), &ids);
+	for (const struct person_id *id = ids.of; good && id < ids.of + ids.count; id++)
+		good = !id->link || limit_link_user(binder, id->name, ids.memory,
+					    id->link->passed_ns ? (uint32_t)(id->link->passed_ns / NS_PER_DAY) + 1 : 0);
+	for (const struct person_settings *row; good && binder->table->is_change && (row = people_next_row(&rows));)
+		good = bind_row(binder, people, row);
+	return good;
+}
+
+static bool bind_links(const struct limit_binder *binder, const struct tenant_index *index)
+{
+	struct tenant_walk walk = {.index = index, .kind = TENANT_LINK};
+	const struct person_link *link;
+
+	while ((link = tenant_walk_next(&walk)))
+		if (!bind_link(binder, &index->people, link))
+			return false;
+	return true;
 }
 
 static bool bind_all(const struct limit_binder *binder, const struct tenant_index *index)
@@ -121,7 +156,7 @@ static bool bind_all(const struct limit_binder *binder, const struct tenant_inde
 	return bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_WORKSPACE}) &&
 	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_TEAM}) &&
 	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_KEY}) &&
-	       bind_people(binder, &index->people) && limit_bind_upstream(binder);
+	       bind_links(binder, index) && bind_people(binder, &index->people) && limit_bind_upstream(binder);
 }
 
 /* Binds the changed workspace or team, and its members. */
@@ -159,6 +194,11 @@ static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version 
 			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
 	if (version->kind == TENANT_PERSON)
 		return bind_changed_person(&binder, version);
+	if (version->kind == TENANT_LINK) {
+		const struct person_link *link = tenant_index_item(version->tenants, TENANT_LINK, version->id);
+
+		return !link || bind_link(&binder, &version->tenants->people, link);
+	}
 	return version->kind == TENANT_TOKEN || version->kind == TENANT_PERSONAL_KEY ||
 	       version->kind == TENANT_SCIM_USER || bind_group(&binder, version);
 }

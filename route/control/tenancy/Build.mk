@@ -12,4 +12,5 @@ obj-y += bounds.o draft_bounds.o draft_keys.o draft_people.o draft_upstreams.o s
 obj-y += edits/carry.o edits/edit_check.o edits/history.o edits/marks.o replay.o replication/shared_carry.o
 obj-y += audit/trail.o etag.o offboard.o
 obj-y += draft_references.o references.o
-obj-y += follow_owner.o scim/attributes.o scim/index.o scim/users.o
+obj-y += draft_links.o person_amounts.o person_ids.o
+obj-y += follow_owner.o scim/attributes.o scim/index.o scim/links.o scim/users.o

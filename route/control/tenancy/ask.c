@@ -201,13 +201,15 @@ static bool matches(const struct tenancy *tenancy, const struct list_query *quer
 
 	if (!same(query->workspace, tenant_workspace_of(shape, item)))
 		return false;
+	if (query->user[0] && !person_is_same(&tenancy->config->tenants->people.ids, slice_of_string(query->user),
+				      slice_of_string(tenant_owner_of(query->kind, item))))
+		return false;
 	if (query->kind == TENANT_PERSONAL_KEY)
 		return same(query->team, ((const struct personal_key_settings *)item)->team);
 	if (query->kind == TENANT_PROJECT)
 		return same(query->project_kind, project_kind_names[((const struct project_settings *)item)->kind]);
 	return query->kind != TENANT_KEY ||
 	       (has_text(key, query->search) && same(query->team, key->team) &&
-		       same(slice_of_nonempty(query->user), key->user) &&
 		       same(query->status, tenant_key_status(key, tenancy_wall_ns(tenancy))));
 }
 
@@ -335,6 +337,7 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 	struct list_query query = {.ask = ask, .kind = ask->kind, .limit = LIST_DEFAULT};
 	struct tenant_walk walk = {.index = tenancy->config->tenants, .kind = ask->kind};
 	char person[PERSON_DIGEST_BYTES];
+	struct person_id_list ids;
 	const void *item;
 
 	if (!read_query(ask, &query))
@@ -343,10 +346,11 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 		list_by_ids(tenancy, ask, &query);
 		return;
 	}
-	if (query.user[0] && ask->kind == TENANT_KEY)
+	person_list_ids(&walk.index->people.ids, slice_of_string(query.user), &ids);
+	if (ids.count == 1)
+		walk = tenant_keys_in_any_case(walk.index, ask->kind, query.user, person);
+	else if (query.user[0] && ask->kind == TENANT_KEY)
 		walk = tenant_owned_keys(walk.index);
-	else if (query.user[0])
-		walk = tenant_personal_keys(walk.index, query.user, person);
 	else if (query.team.data && ask->kind == TENANT_KEY)
 		walk = tenant_members(walk.index, ask->kind, TENANT_TEAM, query.team);
 	else if (query.workspace.data)
@@ -400,6 +404,9 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)
 	case TENANCY_OFFBOARD:
 	case TENANCY_SCIM:
 	case TENANCY_FOLLOW:
+	case TENANCY_RELINK:
+	case TENANCY_LINK:
+	case TENANCY_PART:
 	case TENANCY_SECTION:
 		tenancy_change(tenancy, ask);
 		return; /* likewise */

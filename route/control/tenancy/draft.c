@@ -510,6 +510,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return check_personal_key(d, &tenant->item.personal_key, before);
 	case TENANT_PERSON: /* draft_people.c */
 	case TENANT_SCIM_USER:
+	case TENANT_LINK:
 	case TENANT_KINDS:
 		break;
 	}

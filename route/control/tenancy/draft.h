@@ -112,6 +112,15 @@ bool draft_change_person(struct draft *draft);
 /* Fills in the person's id, user, workspace and team from the request. False: refused. */
 bool draft_identify_person(struct draft *draft, struct person_settings *person);
 
+/* draft_links.c. The first three make stages, and return false if refused. */
+bool draft_claim(struct draft *draft, const struct person_claim *claim);
+bool draft_learn_token(struct draft *draft, const struct person *person, const struct person_shown *shown);
+bool draft_release_address(struct draft *draft, const char *address); /* from the person under whom it counts */
+bool draft_regroup(struct draft *draft); /* TENANCY_LINK or TENANCY_PART. True: it is on its way. */
+bool draft_relink(struct draft *draft);  /* follow_owner.c. Likewise. */
+/* scim/links.c, as stages: links what SCIM shows of `user`, who may get further names. `before` may be NULL. */
+bool draft_link_scim_user(struct draft *draft, const struct scim_user_settings *before, struct scim_user_settings *user);
+
 bool draft_offboard(struct draft *draft); /* offboard.c. True: it is on its way. */
 /*
  * offboard.c, as stages: offboards the people with a name of `user` whom `next` blocks, and enables the keys in the
@@ -139,6 +148,29 @@ bool draft_is_forced(const struct draft *draft);
 bool draft_is_used(struct draft *draft, const char *id); /* a team or a workspace. True: refused, with its users. */
 /* Whether the change names a model or a provider anew. If not, those that are gone must not stand in its way. */
 bool draft_adds_reference(const struct tenant *after, const void *before);
+
+/* Has the following stages change tenants of this kind. */
+static inline void draft_turn_to(struct draft *draft, enum tenant_kind kind)
+{
+	draft->ask->kind = kind;
+	draft->shape = &tenant_shapes[kind];
+	draft->item = NULL;
+}
+
+/* The index after the stages so far. The next stage may free it. */
+static inline const struct tenant_index *draft_index(const struct draft *draft)
+{
+	return (draft->tenancy->stages.config ? draft->tenancy->stages.config : draft->tenancy->config)->tenants;
+}
+
+/* Begins the change if all is good and it has a stage, or else undoes its stages. True: it is on its way. */
+static inline bool draft_end_stages(struct draft *draft, bool is_good)
+{
+	const bool begins = is_good && draft->tenancy->stages.config;
+
+	(begins ? tenancy_begin_stages : tenancy_undo_stages)(draft->tenancy, draft->ask);
+	return begins;
+}
 
 /* NULL is a text of its own. */
 static inline bool draft_same_text(const char *a, const char *b)

@@ -60,6 +60,7 @@ static bool add_audit(struct draft *d, const char *verb, const void *before, con
 	const void *item = after ? after : before;
 	const char *workspace = tenant_workspace_of(d->shape, item);
 	const char *id = d->ask->kind == TENANT_PERSON ? ((const struct person_settings *)item)->user
+			 : d->ask->kind == TENANT_LINK ? ((const struct person_link *)item)->name
 						       : tenant_id_of(d->shape, item);
 	struct text old = print_object(d, before, stored_before), new = print_object(d, after, stored_after);
 	bool good = (old.data || !before) && (new.data || !after) &&

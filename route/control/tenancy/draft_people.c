@@ -3,6 +3,7 @@
 
 #include "core/buffer.h"
 #include "core/utf8.h"
+#include "route/control/tenancy/person_amounts.h"
 #include "route/settings/tables.h"
 
 enum { PEOPLE_MAX = 2000000 }; /* all of them are in memory */
@@ -39,6 +40,7 @@ bool draft_identify_person(struct draft *d, struct person_settings *person)
 	const struct bounds *bounds = d->ask->actor.bounds;
 	const struct workspace_settings *workspace;
 	const struct team_settings *team;
+	char memory[PERSON_NAME_BYTES];
 	struct person_place place;
 
 	if (!read_place(d, &place))
@@ -56,7 +58,8 @@ bool draft_identify_person(struct draft *d, struct person_settings *person)
 	if (!workspace)
 		return draft_refuse(d, 404, SLICE("workspace_not_found"), "workspace",
 			"No workspace has this id. GET /admin/workspaces lists them.");
-	*person = (struct person_settings){.user = config_copy(&d->memory, place.user),
+	*person = (struct person_settings){
+		.user = config_copy(&d->memory, person_resolve(&index->people.ids, place.user, memory)),
 		.workspace = workspace->id,
 		.team = team ? team->id : NULL,
 		.owner_birth_ns =
@@ -75,7 +78,7 @@ bool draft_identify_person(struct draft *d, struct person_settings *person)
  */
 static struct config_node *tree_of(struct draft *d, const struct person_settings *held)
 {
-	enum { SETTINGS_BYTES = 4096 + 2 * MODEL_BUDGETS_MAX * 512 };
+	enum { SETTINGS_BYTES = (PERSON_STEPS_MAX + 2) * (2048 + MODEL_BUDGETS_MAX * 512) };
 	struct text json =
 		text_over(config_alloc(&d->memory, SETTINGS_BYTES + BUFFER_PADDING_BYTES, 1), SETTINGS_BYTES);
 	struct config_node *tree = NULL;
@@ -126,15 +129,35 @@ static enum admin_span offboarder_after(const struct tenancy_ask *ask, enum admi
 	return ask->verb == TENANCY_OFFBOARD ? span : enables ? SPAN_NONE : before;
 }
 
-/* A change that brings an end lies over what they have had for good. An end alone is the end of that. */
-static void keep_lasting(const struct person_settings *held, uint64_t wall_ns, struct person_settings *after)
+/* A change that brings an end lies over what they have for good. An end alone is the end of all. False: refused. */
+static bool settle_ends(
+	struct draft *d, const struct person_settings *held, const struct config_node *patch, struct tenant *after)
 {
-	if (!after->until_ns)
-		return;
-	if (!held->until_ns)
-		after->afterwards = (struct person_afterwards){held->budget, held->limits};
-	else if (person_has_lapsed(held, wall_ns))
-		after->afterwards = held->afterwards;
+	const uint64_t wall_ns = tenancy_wall_ns(d->tenancy);
+	const struct person_phase now = held ? person_phase_at(held, wall_ns) : (struct person_phase){};
+	struct person_memory *memory = config_alloc(&d->memory, 1, sizeof(*memory));
+	struct person_settings *person = &after->item.person;
+	const struct person_afterwards *steps;
+
+	if (!memory)
+		return draft_refuse_memory(d);
+	if (now.until_ns && !person_keep_ends(held, patch, wall_ns, person, memory))
+		return draft_refuse(d, 409, SLICE("too_many"), "until",
+			"A person's amounts can have at most %u different ends, and %d models in all. Choose an end that one "
+			"of them has.",
+			PERSON_STEPS_MAX + 1, MODEL_BUDGETS_MAX);
+	if (held && !now.until_ns && person->until_ns &&
+		(config_member(patch, "budget") || config_member(patch, "limits")))
+		person->afterwards = (struct person_afterwards){*now.budget, *now.limits, 0};
+	steps = person->steps;
+	person->steps = person->step_count ? config_alloc(&after->memory, person->step_count, sizeof(*steps)) : NULL;
+	for (unsigned i = 0; person->steps && i < person->step_count; i++) {
+		person->steps[i] = steps[i];
+		tenant_copy_models(after, &person->steps[i].budget);
+	}
+	tenant_copy_models(after, &person->budget);
+	tenant_copy_models(after, &person->afterwards.budget);
+	return !after->memory.failed || draft_refuse_memory(d);
 }
 
 /* Returns the person's settings with the patch applied. NULL: refused. */
@@ -144,7 +167,6 @@ static struct tenant *read_patched(
 	struct config_node *patch = draft_read_body(d);
 	struct config_node *tree = patch && check_patch(d, patch) ? tree_of(d, held) : NULL;
 	bool concerns_roles = tree && json_config_find(patch, SLICE("disabled"));
-	bool keeps_lasting = tree && held && (config_member(patch, "budget") || config_member(patch, "limits"));
 	enum admin_role disabler = held ? held->disabled_by : 0;
 	struct tenant *after;
 
@@ -156,16 +178,10 @@ static struct tenant *read_patched(
 		(named->team && !draft_set_text(d, tree, "team", slice_of_string(named->team))))
 		return NULL;
 	after = draft_read_tenant(d, tree);
+	if (after && !settle_ends(d, held, patch, after))
+		tenant_give(&after);
 	if (!after)
 		return NULL;
-	if (keeps_lasting)
-		keep_lasting(held, tenancy_wall_ns(d->tenancy), &after->item.person);
-	tenant_copy_models(after, &after->item.person.afterwards.budget); /* they may be those of `held` */
-	if (after->memory.failed) {
-		tenant_give(&after);
-		draft_refuse_memory(d);
-		return NULL;
-	}
 	after->item.person.owner_birth_ns = named->owner_birth_ns;
 	after->item.person.disabled_by =
 		concerns_roles ? disabler_after(&d->ask->actor, disabler, after->item.person.disabled) : disabler;
@@ -197,10 +213,11 @@ static bool may_store(struct draft *d, const struct tenant *after, const struct 
 static bool may_enable(struct draft *d, const struct person_settings *held)
 {
 	const struct tenancy_actor *actor = &d->ask->actor;
+	const struct person_ids *ids = &d->tenancy->config->tenants->people.ids;
 	const struct slice user = slice_of_string(held->user);
 
 	if (!actor->is_person || (held->team && !bounds_are_of_teams(actor->bounds)) ||
-		(!slice_equal(actor->id, user) && !slice_equal_nocase(actor->name, user)))
+		(!person_is_same(ids, actor->id, user) && !person_is_same(ids, actor->name, user)))
 		return true;
 	return draft_refuse(
 		d, 403, SLICE("user_disabled"), "disabled", "You cannot enable yourself. Ask another admin.");
@@ -208,12 +225,33 @@ static bool may_enable(struct draft *d, const struct person_settings *held)
 
 /* ---- the change ---- */
 
+/* The change has what they held, so the rows under the person's other ids go. It is in stages if there are any. */
+static bool remove_other_rows(struct draft *d, const struct person_settings *named)
+{
+	const struct people *people = &d->tenancy->config->tenants->people;
+	const struct person_place place = person_place_of(named);
+	struct person_id_list ids;
+	struct person_row_walk walk = {people, &ids, .place = &place};
+
+	person_list_ids(&people->ids, place.user, &ids);
+	for (const struct person_settings *row; (row = people_next_row(&walk));) {
+		if (strcmp(row->user, named->user) == 0)
+			continue;
+		d->in_stages = true;
+		if (!draft_commit(d, "merge", 200, tenancy_stored(d->tenancy, TENANT_PERSON, slice_of_string(row->id)),
+			    row, NULL))
+			return false;
+	}
+	return true;
+}
+
 static bool update(struct draft *d)
 {
+	const bool is_stage = d->in_stages;
 	struct person_settings named = {0};
 	const struct person_settings *held;
 	struct tenant *before, *after;
-	bool begun = false, keeps_unknown;
+	bool good, keeps_unknown;
 
 	if (!draft_identify_person(d, &named))
 		return false;
@@ -231,23 +269,26 @@ static bool update(struct draft *d)
 		after->meta.unknown = before->meta.unknown;
 	d->item = &after->item;
 	if (has_settings(&after->item.person) || after->meta.unknown.any) {
-		if (may_store(d, after, before))
-			return draft_commit(
-				d, d->ask->verb == TENANCY_OFFBOARD ? "offboard" : "update", 200, before, held, after);
+		good = may_store(d, after, before) && remove_other_rows(d, &named) &&
+		       draft_commit(d, d->ask->verb == TENANCY_OFFBOARD ? "offboard" : "update", 200, before, held,
+			       tenant_borrow(after));
 	} else if (held) {
-		begun = draft_commit(d, "delete", 200, before, held, NULL);
+		good = remove_other_rows(d, &named) && (!before || draft_commit(d, "delete", 200, before, held, NULL));
 	} else {
 		draft_print_answer(d, 200);
+		good = false;
 	}
+	if (d->in_stages && !is_stage)
+		good = draft_end_stages(d, good && draft_print_answer(d, 200));
 	tenant_give(&after);
-	return begun;
+	return good;
 }
 
 static bool remove_ownerless(struct draft *d)
 {
 	struct tenant *row = tenancy_stored(d->tenancy, TENANT_PERSON, d->ask->id);
 
-	if (row && !people_find(&d->tenancy->config->tenants->people, person_place_of(&row->item.person)))
+	if (row && !people_has_row(&d->tenancy->config->tenants->people, &row->item.person))
 		return draft_commit(d, "delete", 200, row, &row->item, NULL);
 	d->ask->status = 200;
 	return false;

@@ -7,11 +7,12 @@
 #include "core/buffer.h"
 #include "route/oidc/key_claims.h"
 
+#include <stdlib.h>
+
 struct following {
 	struct draft *draft;
 	struct person owner;
 	uint64_t issued_ns;
-	unsigned count;
 };
 
 static bool view(struct draft *d, struct slice claims)
@@ -84,32 +85,82 @@ static bool follow(struct following *f, struct tenant *before)
 		return draft_refuse_memory(d);
 	}
 	after->meta.updated_ns = tenancy_wall_ns(d->tenancy);
-	d->item = NULL;
-	f->count++;
+	draft_turn_to(d, TENANT_PERSONAL_KEY);
 	return draft_commit(d, now == earlier ? NULL : "follow", 200, before, key, after);
 }
 
 bool draft_follow_owner(struct draft *d)
 {
+	const struct caller_settings *callers = &draft_settings(d)->access.callers;
+	const struct json_parser *json = d->tenancy->json;
 	struct following f = {.draft = d};
 	char digest[PERSON_DIGEST_BYTES];
+	struct person_shown shown;
 	struct tenant_walk keys;
-	bool good = true;
+	bool good, is_whole;
 
 	d->ask->status = 200;
 	if (json_try_parse(d->tenancy->json, d->ask->body) != 0 ||
-		person_read(&draft_settings(d)->access.callers, d->tenancy->json, tenancy_wall_ns(d->tenancy),
-			&f.owner) != TOKEN_GOOD ||
-		!key_claims_are_whole(&f.owner, d->tenancy->json))
+		person_read(callers, json, tenancy_wall_ns(d->tenancy), &f.owner) != TOKEN_GOOD)
 		return false;
-	f.issued_ns = key_claims_issued_ns(d->tenancy->json);
+	person_read_shown(callers, json, &f.owner, tenancy_wall_ns(d->tenancy), &shown);
+	if (person_borrows_address(&draft_index(d)->people.ids, &f.owner, &shown))
+		return false;
+	is_whole = key_claims_are_whole(&f.owner, json);
+	f.issued_ns = key_claims_issued_ns(json);
 	keys = tenant_personal_keys(d->tenancy->config->tenants, f.owner.user, digest);
 	d->in_stages = true;
-	while (good && tenant_walk_next(&keys))
-		good = follow(&f, tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, keys.after));
-	if (good && f.count)
-		tenancy_begin_stages(d->tenancy, d->ask);
-	else
-		tenancy_undo_stages(d->tenancy, d->ask);
-	return good && f.count;
+	good = draft_learn_token(d, &f.owner, &shown);
+	while (good && is_whole && tenant_walk_next(&keys)) {
+		struct tenant *key = tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, keys.after);
+
+		good = !key || follow(&f, key); /* A stage may have revoked it. */
+	}
+	return draft_end_stages(d, good);
+}
+
+/* ---- what is stored ---- */
+
+/* A key of an earlier release lacks `email_verified`. So a key takes no address from anybody, and the oldest comes
+ * first. */
+static bool learn_from_key(struct draft *d, const struct personal_key_settings *key)
+{
+	const struct caller_settings *callers = &draft_settings(d)->access.callers;
+	struct person_shown shown;
+	struct person person;
+	char *claims = json_config_pad(slice_of_string(key->claims));
+	const bool is_read = claims && json_try_parse(d->tenancy->json, slice_of_string(claims)) == 0 &&
+			     json_type(d->tenancy->json, 0) == JSON_OBJECT &&
+			     person_read(callers, d->tenancy->json, 0, &person) == TOKEN_GOOD &&
+			     strcmp(person.user, key->user) == 0;
+
+	if (is_read)
+		person_read_shown(callers, d->tenancy->json, &person, 0, &shown);
+	free(claims);
+	shown.issued_ns = 0;
+	return !is_read || draft_learn_token(d, &person, &shown);
+}
+
+static bool learn_from_scim(struct draft *d, bool of_active)
+{
+	struct tenant_walk users = {.index = d->tenancy->config->tenants, .kind = TENANT_SCIM_USER};
+
+	for (const struct scim_user_settings *user; (user = tenant_walk_next(&users));)
+		if (user->active == of_active && !draft_link_scim_user(d, user, NULL))
+			return false;
+	return true;
+}
+
+/* An address that a leaver and a newcomer have both had goes to the newcomer. */
+bool draft_relink(struct draft *d)
+{
+	struct tenant_walk keys = {.index = d->tenancy->config->tenants, .kind = TENANT_PERSONAL_KEY};
+	const struct personal_key_settings *key;
+	bool good;
+
+	d->in_stages = true;
+	good = learn_from_scim(d, true);
+	while (good && (key = tenant_walk_next(&keys)))
+		good = learn_from_key(d, key);
+	return draft_end_stages(d, good && learn_from_scim(d, false));
 }

@@ -103,8 +103,12 @@ struct tenancy {
 	struct tenancy_spread *spreads; /* one for each shard */
 	unsigned spreading;
 	struct timer watch_timer, tick_timer;
-	struct records_write prune_write; /* of audit records whose time is over */
 	struct {
+		struct timer timer;
+		struct tenancy_ask ask;
+	} relinking; /* once, when the shards have started */
+	struct {
+		struct records_write write; /* of audit records whose time is over */
 		struct record *records;
 		char (*ids)[RECORD_ID_BYTES_MAX];
 		unsigned count;

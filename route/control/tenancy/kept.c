@@ -72,7 +72,7 @@ static size_t entry_bytes(const struct tenant *tenant)
 
 	if (tenant->kind == TENANT_PERSON)
 		return METERS_BYTES;
-	if (tenant->kind == TENANT_SCIM_USER)
+	if (tenant->kind == TENANT_SCIM_USER || tenant->kind == TENANT_LINK)
 		return 0;
 	if (tenant->kind != TENANT_KEY)
 		return OTHER_KIND_BYTES;

@@ -1,7 +1,8 @@
 /*
- * Offboarding is one change: it disables a person in a workspace or a team, ends their role, and revokes their own keys
- * there. Only a token tells a person's role, so the check of ranks goes by the audit log. Whatever role they come with
- * later, people_end_role() judges it by the rank of the admin who offboarded them.
+ * Offboarding is one change: it disables a person under all their ids, ends their role, and revokes their own keys. It
+ * covers every workspace of the admin's, unless they name a workspace or a team. Only a token tells a person's role, so
+ * the check of ranks goes by the audit log. Whatever role they come with later, people_end_role() judges it by the rank
+ * of the admin who offboarded them.
  *
  * When SCIM offboards somebody, its record of the user is what disables them and ends their role: see scim/index.h.
  */
@@ -23,6 +24,8 @@ enum { MESSAGE_BYTES = 1024 };
 struct offboarding {
 	struct draft *draft;
 	struct person_settings person; /* only who and where */
+	struct person_id_list ids;
+	bool is_everywhere; /* in all workspaces of the admin's, and not only in that of `person` */
 	struct trie trail;
 	bool role_is_known; /* and then the next three are those of their latest change */
 	enum admin_role role;
@@ -30,6 +33,12 @@ struct offboarding {
 	struct slice bounds; /* ids, with spaces between */
 	unsigned personal_key_count, virtual_key_count;
 };
+
+static bool covers(const struct offboarding *o, struct slice workspace)
+{
+	return o->is_everywhere ? workspace.data && bounds_cover(o->draft->ask->actor.bounds, workspace, SLICE_NONE)
+				: slice_equal(workspace, slice_of_string(o->person.workspace));
+}
 
 /* ---- their role ---- */
 
@@ -67,9 +76,8 @@ static bool role_reaches_here(const struct offboarding *o)
 	for (struct slice rest = o->bounds; rest.size;) {
 		const struct person_place place = place_of(o, slice_cut(&rest, ' '));
 
-		if (slice_equal(place.workspace, slice_of_string(o->person.workspace)) &&
-			(!place.team.data || !o->person.team ||
-				slice_equal(place.team, slice_of_string(o->person.team))))
+		if (covers(o, place.workspace) && (!place.team.data || !o->person.team ||
+							  slice_equal(place.team, slice_of_string(o->person.team))))
 			return true;
 	}
 	return o->span == SPAN_GATEWAY;
@@ -104,16 +112,9 @@ static bool may_keep_a_role(const struct offboarding *o, const struct people *pe
 
 /* ---- the stages ---- */
 
-static void turn_to(struct draft *d, enum tenant_kind kind)
-{
-	d->ask->kind = kind;
-	d->shape = &tenant_shapes[kind];
-	d->item = NULL;
-}
-
 static bool is_here(const struct offboarding *o, enum tenant_kind kind, const void *item)
 {
-	return strcmp(tenant_workspace_of(&tenant_shapes[kind], item), o->person.workspace) == 0 &&
+	return covers(o, slice_of_string(tenant_workspace_of(&tenant_shapes[kind], item))) &&
 	       (!o->person.team || draft_same_text(tenant_team_of(&tenant_shapes[kind], item), o->person.team));
 }
 
@@ -123,44 +124,84 @@ static bool is_theirs_here(const struct offboarding *o, enum tenant_kind kind, c
 	const struct key_settings *key = kind == TENANT_KEY ? item : draft_key_acts_as(o->draft, item);
 
 	if (kind == TENANT_KEY)
-		return !key->revoked_at_ns && strcmp(key->user, o->person.user) == 0 && is_here(o, kind, key);
+		return !key->revoked_at_ns && is_here(o, kind, key);
 	return is_here(o, kind, item) || (key && is_here(o, TENANT_KEY, key));
 }
 
-static bool revoke_key(struct draft *d, const struct tenant_walk *walk, const void *item)
+static bool revoke_key(struct draft *d, enum tenant_kind kind, const void *item)
 {
-	turn_to(d, walk->kind);
-	return draft_remove(d, item, tenancy_stored(d->tenancy, walk->kind, walk->after));
+	draft_turn_to(d, kind);
+	return draft_remove(
+		d, item, tenancy_stored(d->tenancy, kind, slice_of_string(tenant_id_of(&tenant_shapes[kind], item))));
 }
 
-static bool revoke_keys(struct offboarding *o, struct tenant_walk walk, unsigned *count)
+/* Accounts at MCP servers are stored under a hash of the id, so each spelling must be known. False: refused. */
+static bool note_spelling(struct draft *d, struct trie *spellings, const char *id)
 {
+	return !id || trie_put(spellings, slice_of_string(id), NULL, NULL) || draft_refuse_memory(d);
+}
+
+static bool note_spellings(struct draft *d, struct trie *spellings, const struct person_id_list *ids)
+{
+	for (const struct person_id *id = ids->of; id < ids->of + ids->count; id++)
+		if (!note_spelling(d, spellings, id->name) ||
+			!note_spelling(d, spellings, id->link ? id->link->spelling : NULL))
+			return false;
+	return true;
+}
+
+static bool revoke_keys(struct offboarding *o, enum tenant_kind kind, unsigned *count)
+{
+	struct draft *d = o->draft;
+	struct owned_walk walk = {d->tenancy->config->tenants, kind, .ids = &o->ids};
 	const void *item;
 
-	while ((item = tenant_walk_next(&walk))) {
-		if (!is_theirs_here(o, walk.kind, item))
+	while ((item = owned_walk_next(&walk))) {
+		if (!is_theirs_here(o, kind, item))
 			continue;
-		if (!revoke_key(o->draft, &walk, item))
+		if (!note_spelling(d, d->ask->offboarded, tenant_owner_of(kind, item)) || !revoke_key(d, kind, item))
 			return false;
 		++*count;
 	}
 	return true;
 }
 
+static bool disable_everywhere(struct draft *d)
+{
+	struct tenant_walk workspaces = tenant_workspaces(d->tenancy->config->tenants);
+	const struct slice given = d->ask->query;
+	bool good = true;
+
+	while (good && bounds_walk_next(d->ask->actor.bounds, &workspaces)) {
+		struct draft *one = malloc(sizeof(*one)); /* whose memory does not add up over the workspaces */
+		LOCAL_TEXT(query, sizeof("workspace=") + TENANT_ID_BYTES_MAX);
+
+		if (!one)
+			return draft_refuse_memory(d);
+		text_append(&query, "workspace=", workspaces.after);
+		d->ask->query = text_slice(&query);
+		draft_open(one, d->tenancy, d->ask);
+		one->in_stages = true;
+		good = draft_change_person(one);
+		draft_close(one);
+		free(one);
+		d->ask->query = given;
+	}
+	return good;
+}
+
 static bool stage_all(struct offboarding *o)
 {
 	static const char patch[32 + BUFFER_PADDING_BYTES] = "{\"disabled\":true}";
 	struct draft *d = o->draft;
-	const struct tenant_index *index = d->tenancy->config->tenants;
-	char digest[PERSON_DIGEST_BYTES];
 	bool good;
 
 	d->in_stages = true;
 	d->ask->body = slice_of_string(patch);
-	good = draft_change_person(d) &&
-	       revoke_keys(o, tenant_personal_keys(index, o->person.user, digest), &o->personal_key_count) &&
-	       revoke_keys(o, tenant_owned_keys(index), &o->virtual_key_count);
-	turn_to(d, TENANT_PERSON);
+	good = (o->is_everywhere ? disable_everywhere(d) : draft_change_person(d)) &&
+	       revoke_keys(o, TENANT_PERSONAL_KEY, &o->personal_key_count) &&
+	       revoke_keys(o, TENANT_KEY, &o->virtual_key_count) && note_spellings(d, d->ask->offboarded, &o->ids);
+	draft_turn_to(d, TENANT_PERSON);
 	return good;
 }
 
@@ -174,7 +215,7 @@ struct scim_offboarding {
 	struct trie done;     /* the ids of the keys that have a stage, since two names may be one person's */
 	char **disabled_keys; /* from malloc() */
 	size_t disabled_count, disabled_capacity;
-	bool changes_hands; /* the name at hand was another user's */
+	bool forgets; /* the accounts of the name at hand */
 };
 
 /* Any later change of a key changes its mark. Then an admin has decided about it, and SCIM leaves it alone. */
@@ -207,7 +248,7 @@ static bool review_mark(struct scim_offboarding *o, char *mark)
 		return !d->memory.failed || draft_refuse_memory(d);
 	if (scim_blocks_in(o->next, slice_of_string(key->user), key->workspace))
 		return keep_mark(o, mark);
-	turn_to(d, TENANT_KEY);
+	draft_turn_to(d, TENANT_KEY);
 	return draft_set_key_disabled(d, key, false);
 }
 
@@ -215,40 +256,32 @@ static bool disable_key(struct scim_offboarding *o, const struct key_settings *k
 {
 	if (key->disabled || key->revoked_at_ns || !scim_blocks_in(o->next, slice_of_string(key->user), key->workspace))
 		return true;
-	turn_to(o->draft, TENANT_KEY);
+	draft_turn_to(o->draft, TENANT_KEY);
 	return draft_set_key_disabled(o->draft, key, true) && keep_mark(o, print_mark(o->draft, key));
 }
 
-static bool note_spelling(struct scim_offboarding *o, struct slice person)
-{
-	return !(o->changes_hands || scim_blocker(o->next, person)) || trie_put(o->offboarded, person, NULL, NULL) ||
-	       draft_refuse_memory(o->draft);
-}
-
-static bool end_keys(struct scim_offboarding *o, enum tenant_kind kind, const char *person)
+/* SCIM knows no case of letters, also in ids that are no addresses. */
+static bool end_keys(struct scim_offboarding *o, enum tenant_kind kind, const char *id)
 {
 	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk walk = {o->draft->tenancy->config->tenants, kind, GROUP_ANY_CASE,
-		.owner = slice_of_string(tenant_any_case_digest(person, digest))};
+	struct tenant_walk walk = tenant_keys_in_any_case(o->next->tenants, kind, id, digest);
 	const void *item;
 
 	while ((item = tenant_walk_next(&walk))) {
-		const char *owner = kind == TENANT_KEY ? ((const struct key_settings *)item)->user
-						       : ((const struct personal_key_settings *)item)->user;
+		const char *owner = tenant_owner_of(kind, item);
 
-		if (!scim_is_same_person(o->next, owner, person) || trie_find(&o->done, walk.after))
+		if (!scim_is_same_person(o->next, owner, id) || trie_find(&o->done, walk.after))
 			continue;
 		if (!trie_put(&o->done, walk.after, NULL, NULL))
 			return draft_refuse_memory(o->draft);
-		if (!note_spelling(o, slice_of_string(owner)) ||
-			!(kind == TENANT_KEY ? disable_key(o, item) : revoke_key(o->draft, &walk, item)))
+		if ((o->forgets && !note_spelling(o->draft, o->offboarded, owner)) ||
+			!(kind == TENANT_KEY ? disable_key(o, item) : revoke_key(o->draft, kind, item)))
 			return false;
 	}
 	return true;
 }
 
-/* Accounts at MCP servers are stored under a hash of the id, so each spelling must be known or guessed. */
-static bool note_spellings(struct scim_offboarding *o, const char *person)
+static bool guess_spellings(struct scim_offboarding *o, const char *person)
 {
 	const struct slice id = slice_of_string(person);
 	const size_t prefix_bytes = person_prefix_bytes(o->next->callers, id);
@@ -257,9 +290,10 @@ static bool note_spellings(struct scim_offboarding *o, const char *person)
 
 	text_add(&lower, slice_of(person, prefix_bytes));
 	scim_print_lower(slice_after(id, prefix_bytes), &lower);
-	return note_spelling(o, id) && note_spelling(o, text_slice(&lower)) &&
+	text_char(&lower, '\0');
+	return note_spelling(o->draft, o->offboarded, person) && note_spelling(o->draft, o->offboarded, lower.data) &&
 	       (!o->issuer->state || !issuer_find_signed_in(o->issuer->state, person, signed_in) ||
-		       note_spelling(o, slice_of_string(signed_in)));
+		       note_spelling(o->draft, o->offboarded, signed_in));
 }
 
 /*
@@ -270,15 +304,26 @@ static bool offboard_name(struct scim_offboarding *o, const struct scim_user_set
 {
 	const struct scim_index *index = &o->draft->tenancy->config->tenants->people.scim;
 	char person[PERSON_NAME_BYTES];
+	struct person_id_list ids;
+	bool changes_hands, is_blocked, was_blocked, good;
 
 	if (!person_make_id(index->callers, o->issuer, slice_of_string(name), person))
 		return true;
-	o->changes_hands = name == user->names[o->issuer->scim.id_from] &&
-			   scim_changes_hands(index, slice_of_string(person), user);
-	if (!o->changes_hands && !scim_blocker(o->next, slice_of_string(person)) &&
-		!scim_blocker(index, slice_of_string(person)))
+	changes_hands = name == user->names[o->issuer->scim.id_from] &&
+			scim_changes_hands(index, slice_of_string(person), user);
+	is_blocked = scim_blocker(o->next, slice_of_string(person));
+	was_blocked = scim_blocker(index, slice_of_string(person));
+	if (!changes_hands && !is_blocked && !was_blocked)
 		return true;
-	return note_spellings(o, person) && end_keys(o, TENANT_PERSONAL_KEY, person) && end_keys(o, TENANT_KEY, person);
+	o->forgets = changes_hands || is_blocked;
+	person_list_ids(&o->next->tenants->people.ids, slice_of_string(person), &ids);
+	if (changes_hands && !is_blocked) /* Its other ids may be the newcomer's by now. */
+		ids.count = 0;
+	good = (!o->forgets || (guess_spellings(o, person) && note_spellings(o->draft, o->offboarded, &ids))) &&
+	       end_keys(o, TENANT_PERSONAL_KEY, person) && end_keys(o, TENANT_KEY, person);
+	for (unsigned i = 0; good && i < ids.count; i++)
+		good = end_keys(o, TENANT_PERSONAL_KEY, ids.of[i].name) && end_keys(o, TENANT_KEY, ids.of[i].name);
+	return good;
 }
 
 bool draft_offboard_scim_user(
@@ -298,7 +343,7 @@ bool draft_offboard_scim_user(
 		marks->list[marks->count] = o.disabled_keys[marks->count];
 	free(o.disabled_keys);
 	trie_fini(&o.done);
-	turn_to(d, TENANT_SCIM_USER);
+	draft_turn_to(d, TENANT_SCIM_USER);
 	return good && (marks->list || draft_refuse_memory(d));
 }
 
@@ -401,19 +446,28 @@ static void print_trail(const struct offboarding *o, struct text *json)
 /* Those of the workspace that they have left are gone by now. */
 static void print_personal_keys(const struct offboarding *o, const struct tenancy *tenancy, struct text *json)
 {
-	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk walk = tenant_personal_keys(tenancy->stages.config->tenants, o->person.user, digest);
+	struct owned_walk walk = {tenancy->stages.config->tenants, TENANT_PERSONAL_KEY, .ids = &o->ids};
 	const struct personal_key_settings *key;
 
-	while ((key = bounds_walk_next(o->draft->ask->actor.bounds, &walk))) {
+	while ((key = owned_walk_next(&walk))) {
 		LOCAL_TEXT(message, MESSAGE_BYTES);
 
 		text_format(&message,
 			"Their personal key \"%s\" in the workspace %s, unless they are offboarded there too.",
 			key->name, key->workspace);
-		if (key->expires_at_ns > tenancy_wall_ns(tenancy))
+		if (key->expires_at_ns > tenancy_wall_ns(tenancy) &&
+			bounds_reach(o->draft->ask->actor.bounds, TENANT_PERSONAL_KEY, key) != REACH_NONE)
 			print_entry("elsewhere", slice_of_string(key->id), text_slice(&message), json);
 	}
+}
+
+static void print_workspaces(const struct offboarding *o, const struct tenant_index *index, struct text *json)
+{
+	json_put_array(json, "workspaces");
+	for (struct tenant_walk walk = tenant_workspaces(index); tenant_walk_next(&walk);)
+		if (covers(o, walk.after))
+			json_put_text(json, NULL, walk.after);
+	text_char(json, ']');
 }
 
 static void print_answer(const struct tenancy *tenancy, const void *context, struct text *json)
@@ -423,7 +477,10 @@ static void print_answer(const struct tenancy *tenancy, const void *context, str
 
 	text_char(json, '{');
 	json_put_string(json, "id", o->person.user);
+	if (!o->draft->ask->actor.bounds)
+		people_print_ids(&o->ids, json);
 	json_put_string(json, "workspace", o->person.workspace);
+	print_workspaces(o, index, json);
 	json_put_string(json, "team", o->person.team);
 	json_put_bool(json, "disabled", true);
 	json_put_u64(json, "revoked_keys", o->personal_key_count + o->virtual_key_count);
@@ -432,7 +489,7 @@ static void print_answer(const struct tenancy *tenancy, const void *context, str
 	if (o->person.team)
 		print_entry("elsewhere", SLICE_NONE,
 			SLICE("Their calls in other teams, and their accounts at MCP servers."), json);
-	else if (o->draft->ask->actor.bounds || tenant_workspace_count(index) > 1)
+	else if (o->draft->ask->actor.bounds || (!o->is_everywhere && tenant_workspace_count(index) > 1))
 		print_entry("elsewhere", SLICE_NONE,
 			SLICE("Their calls in other workspaces, unless they are offboarded there too."), json);
 	if (!o->person.team)
@@ -451,16 +508,13 @@ static void print_answer(const struct tenancy *tenancy, const void *context, str
 
 bool draft_offboard(struct draft *d)
 {
-	struct offboarding o = {.draft = d};
+	struct offboarding o = {.draft = d, .is_everywhere = !d->ask->query.size};
 	bool good = draft_identify_person(d, &o.person) && trail_read(d->tenancy, d->ask, &o.trail);
 
+	person_list_ids(&d->tenancy->config->tenants->people.ids, d->ask->id, &o.ids);
 	read_role(&o);
 	good = good && check_rank(&o) && stage_all(&o) &&
 	       tenancy_print_answer(d->tenancy, d->ask, 200, print_answer, &o);
 	trie_fini(&o.trail);
-	if (good)
-		tenancy_begin_stages(d->tenancy, d->ask);
-	else
-		tenancy_undo_stages(d->tenancy, d->ask);
-	return good;
+	return draft_end_stages(d, good);
 }

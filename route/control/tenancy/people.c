@@ -1,6 +1,9 @@
 #include "route/control/tenancy/people.h"
 
+#include "core/json_write.h"
 #include "core/text.h"
+#include "route/control/tenancy/person_amounts.h"
+#include "route/control/tenancy/tenant.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -49,12 +52,21 @@ struct slice person_place_print(struct person_place place, char memory[static PE
 	return name.full ? SLICE_NONE : text_slice(&name);
 }
 
-const struct person_settings *people_find(const struct people *people, struct person_place place)
+/* The place has the id that counts. */
+static const struct person_settings *find_resolved(const struct people *people, struct person_place place)
 {
 	char memory[PERSON_PLACE_BYTES];
 	struct slice name = person_place_print(place, memory);
 
 	return name.data ? trie_get(&people->by_place, name) : NULL;
+}
+
+const struct person_settings *people_find(const struct people *people, struct person_place place)
+{
+	char memory[PERSON_NAME_BYTES];
+
+	place.user = person_resolve(&people->ids, place.user, memory);
+	return find_resolved(people, place);
 }
 
 const struct person_settings *people_after(const struct people *people, struct person_place place)
@@ -76,7 +88,7 @@ static const struct person_settings *find_own(const struct people *people, enum 
 
 	if (source == SOURCE_OWN_IN_TEAM)
 		place.team = slice_of_string(team);
-	return source == SOURCE_OWN || team ? people_find(people, place) : NULL;
+	return source == SOURCE_OWN || team ? find_resolved(people, place) : NULL;
 }
 
 /* Whether the user is disabled in the key's workspace or team. It is not inlined, since most calls skip it. */
@@ -106,16 +118,22 @@ struct slice person_id_as_listed(struct slice user, struct text *listed)
 __attribute__((noinline)) static bool is_disabled_as_listed(
 	const struct people *people, const struct key_settings *key, struct slice user)
 {
+	char memory[PERSON_NAME_BYTES];
 	LOCAL_TEXT(listed, PERSON_PLACE_BYTES);
 
-	return is_disabled(people, key, person_id_as_listed(user, &listed));
+	return is_disabled(people, key, person_resolve(&people->ids, person_id_as_listed(user, &listed), memory));
 }
 
 bool people_disable(const struct people *people, const struct key_settings *key, struct slice user)
 {
+	char memory[PERSON_NAME_BYTES];
+
 	if (people->scim.blocked.count && scim_blocks_in(&people->scim, user, key->workspace))
 		return true;
-	if (people->filter && atomic_load_explicit(&people->filter->has_listed_ids, memory_order_relaxed))
+	if (!people->filter)
+		return false;
+	user = person_resolve(&people->ids, user, memory);
+	if (atomic_load_explicit(&people->filter->has_listed_ids, memory_order_relaxed))
 		return is_disabled_as_listed(people, key, user);
 	return may_have_settings(people, user) && is_disabled(people, key, user);
 }
@@ -124,7 +142,9 @@ const struct person_settings *people_end_role(
 	const struct people *people, struct slice user, enum admin_role role, enum admin_span span)
 {
 	struct person_place end = {.user = SLICE("\xff")}; /* of a workspace: no id in UTF-8 comes later */
+	char memory[PERSON_NAME_BYTES];
 
+	user = person_resolve(&people->ids, user, memory);
 	if (!may_have_settings(people, user))
 		return NULL;
 	for (const struct person_settings *first; (first = people_after(people, end));) {
@@ -209,16 +229,18 @@ static inline void lay(struct person_terms *terms, enum person_source source, co
 static void lay_own(
 	struct person_terms *terms, enum person_source source, const struct person_settings *own, uint64_t wall_ns)
 {
-	if (own && !person_has_lapsed(own, wall_ns))
-		lay(terms, source, &own->budget, &own->limits);
-	else if (own)
-		lay(terms, source, &own->afterwards.budget, &own->afterwards.limits);
+	if (own) {
+		const struct person_phase phase = person_phase_at(own, wall_ns);
+
+		lay(terms, source, phase.budget, phase.limits);
+	}
 }
 
 struct person_terms people_terms(const struct people *people, const struct workspace_settings *workspace,
 	const char *team_id, const struct team_settings *team, struct slice user, uint64_t wall_ns)
 {
 	const struct user_settings *users = &workspace->users;
+	char memory[PERSON_NAME_BYTES];
 	struct person_terms terms;
 
 	terms.budget = users->budget;
@@ -234,7 +256,7 @@ struct person_terms people_terms(const struct people *people, const struct works
 	memset(terms.limit_sources, SOURCE_WORKSPACE, sizeof(terms.limit_sources));
 	if (team)
 		lay(&terms, SOURCE_TEAM, &team->users.budget, &team->users.limits);
-	if (may_have_settings(people, user)) {
+	if (people->filter && may_have_settings(people, user = person_resolve(&people->ids, user, memory))) {
 		lay_own(&terms, SOURCE_OWN_IN_TEAM, find_own(people, SOURCE_OWN_IN_TEAM, workspace->id, team_id, user),
 			wall_ns);
 		lay_own(&terms, SOURCE_OWN, find_own(people, SOURCE_OWN, workspace->id, team_id, user), wall_ns);
@@ -286,13 +308,77 @@ enum person_source people_model_source(const struct person_terms *terms, const c
 	return SOURCE_NONE;
 }
 
+/* ---- rows ---- */
+
+enum { ROW_NAME_BYTES = PERSON_PLACE_BYTES + PERSON_NAME_BYTES + 1 };
+
+/* A row's name is its id as folded, its workspace, its team and its id as written, with NULs between. */
+static void print_row_prefix(struct slice id, const struct person_place *place, struct text *name)
+{
+	const struct slice nul = slice_of("", 1);
+
+	text_append(name, id, nul);
+	if (place)
+		text_append(name, place->workspace, nul, place->team, nul);
+}
+
+static struct slice print_row_name(const struct people *people, const struct person_settings *row, struct text *name)
+{
+	const struct person_place place = person_place_of(row);
+	char memory[PERSON_NAME_BYTES];
+
+	print_row_prefix(person_fold(&people->ids, place.user, memory), &place, name);
+	text_add(name, place.user);
+	return text_slice(name);
+}
+
+/* What was set for an address before it passed to somebody else is not meant for them. */
+static bool is_of_earlier_holder(const struct person_settings *row, const struct person_link *link)
+{
+	return link && link->passed_ns &&
+	       container_of(row, struct tenant, item.person)->meta.updated_ns < link->passed_ns;
+}
+
+const struct person_settings *people_next_row(struct person_row_walk *walk)
+{
+	for (; walk->at < walk->ids->count; walk->at++, walk->last = NULL) {
+		const struct person_id *id = &walk->ids->of[walk->at];
+		LOCAL_TEXT(prefix, ROW_NAME_BYTES);
+
+		print_row_prefix(slice_of_string(id->name), walk->place, &prefix);
+		while ((walk->last = trie_after(
+				&walk->people->rows, walk->last ? walk->last->name : text_slice(&prefix))) &&
+			slice_starts_with(walk->last->name, text_slice(&prefix)))
+			if (!is_of_earlier_holder(walk->last->value, id->link))
+				return walk->last->value;
+	}
+	return NULL;
+}
+
+bool people_has_row(const struct people *people, const struct person_settings *row)
+{
+	LOCAL_TEXT(name, ROW_NAME_BYTES);
+
+	return trie_find(&people->rows, print_row_name(people, row, &name));
+}
+
+void people_print_ids(const struct person_id_list *ids, struct text *json)
+{
+	json_put_array(json, "ids");
+	for (unsigned i = 0; i < ids->count; i++) {
+		json_put_object(json, NULL);
+		json_put_string(json, "id", ids->of[i].name);
+		json_put_string(json, "linked_by", i ? link_source_names[ids->of[i].link->source] : NULL);
+		text_char(json, '}');
+	}
+	text_char(json, ']');
+}
+
 /* ---- versions ---- */
 
-bool people_put(struct people *people, const struct person_settings *person)
+static bool note_in_filter(struct people *people, const char *user)
 {
-	const struct person_place place = person_place_of(person);
-	size_t bit = bit_of(place.user);
-	char memory[PERSON_PLACE_BYTES];
+	const size_t bit = bit_of(slice_of_string(user));
 
 	if (!people->filter) {
 		people->filter = calloc(1, sizeof(*people->filter));
@@ -300,24 +386,100 @@ bool people_put(struct people *people, const struct person_settings *person)
 			return false;
 		people->filter->references = 1;
 	}
-	if (strstr(person->user, REPLACEMENT))
+	if (strstr(user, REPLACEMENT))
 		atomic_store_explicit(&people->filter->has_listed_ids, true, memory_order_relaxed);
 	atomic_fetch_or_explicit(&people->filter->bits[bit / 8], (uint8_t)(1u << bit % 8), memory_order_relaxed);
-	return trie_put(&people->by_place, person_place_print(place, memory), (void *)(uintptr_t)person, NULL);
+	return true;
+}
+
+/* It points into the rows, so it is made anew whenever one of them changes. */
+struct merged_settings {
+	struct person_settings settings; /* first, for free() */
+	char user[PERSON_NAME_BYTES];
+	struct person_memory memory;
+};
+
+/* Works out what is in force for a person at a place. With `in` false, it takes that away. */
+static bool settle_place(struct people *people, const struct person_id_list *ids, struct person_place place, bool in)
+{
+	struct person_row_walk walk = {people, ids, .place = &place};
+	const struct person_settings *first = in ? people_next_row(&walk) : NULL, *next;
+	char memory[PERSON_PLACE_BYTES];
+	struct merged_settings *merged;
+	struct slice name;
+
+	place.user = slice_of_string(ids->memory);
+	name = person_place_print(place, memory);
+	if (!first)
+		return trie_remove(&people->by_place, name);
+	if (!note_in_filter(people, ids->memory))
+		return false;
+	next = people_next_row(&walk);
+	if (!next && strcmp(first->user, ids->memory) == 0)
+		return trie_put(&people->by_place, name, (void *)(uintptr_t)first, NULL);
+	merged = malloc(sizeof(*merged));
+	if (!merged)
+		return false;
+	merged->settings = *first;
+	merged->settings.user = memcpy(merged->user, ids->memory, sizeof(merged->user));
+	for (; next; next = people_next_row(&walk))
+		person_merge(&merged->settings, next, &merged->memory);
+	return trie_put(&people->by_place, name, merged, free);
+}
+
+static bool settle_row(struct people *people, const struct person_settings *row)
+{
+	struct person_id_list ids;
+
+	person_list_ids(&people->ids, slice_of_string(row->user), &ids);
+	return !ids.count || settle_place(people, &ids, person_place_of(row), true);
+}
+
+bool people_put(struct people *people, const struct person_settings *person)
+{
+	LOCAL_TEXT(name, ROW_NAME_BYTES);
+
+	return trie_put(&people->rows, print_row_name(people, person, &name), (void *)(uintptr_t)person, NULL) &&
+	       settle_row(people, person);
 }
 
 bool people_remove(struct people *people, const struct person_settings *person)
 {
-	char memory[PERSON_PLACE_BYTES];
+	LOCAL_TEXT(name, ROW_NAME_BYTES);
 
-	return trie_remove(&people->by_place, person_place_print(person_place_of(person), memory));
+	return trie_remove(&people->rows, print_row_name(people, person, &name)) && settle_row(people, person);
+}
+
+static bool settle_person(struct people *people, const char *id, bool in)
+{
+	struct person_id_list ids;
+	struct person_row_walk walk = {people, .ids = &ids};
+
+	person_list_ids(&people->ids, slice_of_string(id), &ids);
+	for (const struct person_settings *row; (row = people_next_row(&walk));)
+		if (!settle_place(people, &ids, person_place_of(row), in))
+			return false;
+	return true;
+}
+
+static bool settle_both(struct people *people, const struct person_link *link, bool in)
+{
+	return !people->rows.count ||
+	       (settle_person(people, link->name, in) && settle_person(people, link->person, in));
+}
+
+bool people_link(struct people *people, const struct person_link *link, bool in)
+{
+	return settle_both(people, link, false) && person_ids_link(&people->ids, link, in) &&
+	       settle_both(people, link, true);
 }
 
 struct people people_share(const struct people *people)
 {
 	if (people->filter)
 		atomic_fetch_add_explicit(&people->filter->references, 1, memory_order_relaxed);
-	return (struct people){trie_share(&people->by_place), people->filter, scim_index_share(&people->scim)};
+	return (struct people){trie_share(&people->by_place), trie_share(&people->rows), people->filter,
+		person_ids_share(&people->ids), scim_index_share(&people->scim)};
 }
 
 void people_fini(struct people *people)
@@ -325,5 +487,7 @@ void people_fini(struct people *people)
 	if (people->filter && atomic_fetch_sub_explicit(&people->filter->references, 1, memory_order_acq_rel) == 1)
 		free(people->filter);
 	trie_fini(&people->by_place);
+	trie_fini(&people->rows);
+	person_ids_fini(&people->ids);
 	scim_index_fini(&people->scim);
 }

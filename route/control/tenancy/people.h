@@ -1,17 +1,22 @@
 /*
  * What applies to an end user: their own settings, their team's default or their workspace's. The settings are part of
  * the index of tenants, so any thread may look them up, without a lock or an allocation.
+ *
+ * Every function here takes any id of a person. Settings that were stored under several of their ids are merged.
  */
 #ifndef ROUTE_CONTROL_TENANCY_PEOPLE_H
 #define ROUTE_CONTROL_TENANCY_PEOPLE_H
 
 #include "core/trie.h"
+#include "route/control/tenancy/person_ids.h"
 #include "route/control/tenancy/scim/index.h"
 #include "route/types/person.h"
 
 struct people {                       /* zeroed: nobody has settings */
-	struct trie by_place;         /* the index owns the values */
+	struct trie by_place;         /* what is in force, under the id that counts */
+	struct trie rows;             /* what is stored, by id and place; the index owns the values */
 	struct people_filter *filter; /* spares most calls a walk through the trie */
+	struct person_ids ids;
 	struct scim_index scim;
 };
 
@@ -76,9 +81,24 @@ const struct person_settings *people_find(const struct people *people, struct pe
  */
 const struct person_settings *people_after(const struct people *people, struct person_place place);
 
+/* Walks the stored settings under all ids of a person. It starts with the first three members set. */
+struct person_row_walk {
+	const struct people *people;
+	const struct person_id_list *ids;
+	const struct person_place *place; /* whose user does not count; NULL: in all places */
+	unsigned at;
+	const struct trie_entry *last;
+};
+
+const struct person_settings *people_next_row(struct person_row_walk *walk);         /* NULL at the end */
+bool people_has_row(const struct people *people, const struct person_settings *row); /* unless its place is gone */
+
+void people_print_ids(const struct person_id_list *ids, struct text *json); /* the member `ids` */
+
 /* The tenant index keeps its table of people's settings with these. False: out of memory. */
 bool people_put(struct people *people, const struct person_settings *person);
 bool people_remove(struct people *people, const struct person_settings *person);
+bool people_link(struct people *people, const struct person_link *link, bool in);
 struct people people_share(const struct people *people);
 void people_fini(struct people *people);
 

@@ -107,11 +107,14 @@ static void print_person_row(const struct person_settings *person, struct text *
 		person->until_ns, person->disabled};
 
 	assert(person_patch_schema.count == countof(is_set));
-	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++)
-		if (i < person_patch_schema.count
-				? is_set[i]
-				: person_schema.fields[i].type != SCHEMA_OBJECT || person_has_afterwards(person))
-			schema_print_stored(&(struct schema){&person_schema.fields[i], 1}, person, json);
+	for (unsigned i = 0; i < person_schema.count - !person->offboarded_by; i++) {
+		const struct schema_field *field = &person_schema.fields[i];
+		const bool is_empty = (field->type == SCHEMA_OBJECT && !person_has_afterwards(person)) ||
+				      (field->type == SCHEMA_LIST && !person->step_count);
+
+		if (i < person_patch_schema.count ? is_set[i] : !is_empty)
+			schema_print_stored(&(struct schema){field, 1}, person, json);
+	}
 }
 
 /* A form sends `routing` even if all its fields are empty. */

@@ -202,6 +202,27 @@ static void on_waiting_timer(struct timer *timer)
 	tenancy_work_off(container_of(timer, struct tenancy, waiting_timer));
 }
 
+static void on_relinked(struct tenancy_ask *ask)
+{
+	free(ask->replication.unconfirmed);
+}
+
+/* Keys and users that an earlier release stored have no links. What fails here is tried again at the next start. */
+static void start_relinking(struct timer *timer)
+{
+	struct tenancy *tenancy = container_of(timer, struct tenancy, relinking.timer);
+
+	if (!tenancy->tables.of[TENANT_PERSONAL_KEY].count && !tenancy->tables.of[TENANT_SCIM_USER].count)
+		return;
+	if (atomic_load(&tenancy->shards_started) < tenancy->shard_count) {
+		timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + NS_PER_MS);
+		return;
+	}
+	tenancy->relinking.ask = (struct tenancy_ask){
+		.shard = &tenancy->shard, .done = on_relinked, .verb = TENANCY_RELINK, .kind = TENANT_LINK};
+	tenancy_ask_start(tenancy, &tenancy->relinking.ask);
+}
+
 static void on_start(struct shard *shard)
 {
 	struct tenancy *tenancy = container_of(shard, struct tenancy, shard);
@@ -209,6 +230,7 @@ static void on_start(struct shard *shard)
 	tenancy_store_secrets(tenancy);
 	tenancy_retention_tick(tenancy);
 	tenancy_retention_learn(tenancy, false);
+	start_relinking(&tenancy->relinking.timer);
 	timer_arm(&shard->timers, &tenancy->tick_timer, shard_now_ns(shard) + TICK_NS);
 	timer_arm(&shard->timers, &tenancy->watch_timer, shard_now_ns(shard) + NS_PER_S);
 }
@@ -260,6 +282,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	list_init(&made->waiting);
 	timer_init(&made->waiting_timer, on_waiting_timer);
 	timer_init(&made->watch_timer, on_watch_timer);
+	timer_init(&made->relinking.timer, start_relinking);
 	made->base = settings_ref_borrow(options->base);
 	made->log = log ? log_writer_open(log) : NULL;
 	rc = log && !made->log ? -ENOMEM : open_parts(made, why, why_bytes);

@@ -106,7 +106,10 @@ enum tenancy_verb {
 	TENANCY_OFFBOARD, /* of a person, named as in an update; the answer ends with its list `still_works` */
 	TENANCY_TRAIL,    /* answers with this node's part of the trail of the person `id`: see audit/trail.h */
 	TENANCY_SCIM,     /* `context` is a struct scim_ask: see scim/users.h */
-	TENANCY_FOLLOW,   /* a person's own keys take the claims of their new token, which are the body */
+	TENANCY_FOLLOW,   /* a person's ids and own keys take the claims of their new token, which are the body */
+	TENANCY_RELINK,   /* links the ids that stored personal keys and SCIM users show */
+	TENANCY_LINK,     /* the body's `id` becomes one of the person `id` */
+	TENANCY_PART,     /* it becomes a person of its own */
 	TENANCY_SECTION,  /* a patch of one; of no kind */
 	TENANCY_AUDIT,
 	TENANCY_RETENTION, /* shows the trusted clock */
@@ -181,6 +184,8 @@ struct tenancy_ask {
 	struct slice if_match;    /* the header, for a change; empty: there is none */
 	struct slice idempotency_key; /* likewise, for TENANCY_CREATE */
 	struct slice trail;       /* of TENANCY_OFFBOARD: the other nodes' parts, joined */
+	struct trie *offboarded;  /* of the same: it gets each known spelling of the person's ids */
+	bool holds_up_call;       /* So the answer does not wait for a cluster's other nodes. */
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
 	/*
 	 * For a change that depends on what it changes; NULL: none. It runs on the tenancy's thread just before the

@@ -124,6 +124,11 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.schema = &scim_user_schema,
 		.item_bytes = sizeof(struct scim_user_settings),
 		MADE_ID(struct scim_user_settings)},
+	[TENANT_LINK] = {.name = "person_id",
+		.table = RECORDS_LINKS,
+		.schema = &link_schema,
+		.item_bytes = sizeof(struct person_link),
+		MADE_ID(struct person_link)},
 };
 
 static struct tenant *wrap(enum tenant_kind kind, const void *item)
@@ -544,18 +549,19 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 	json_put_bool(json, "people", key->people);
 }
 
-/* `base` has a budget and limits where the first two fields of `schema` say. NULL: neither is set. */
-static void print_person_terms(const struct schema *schema, const void *base, struct text *json)
+/* A phase without a budget is that of somebody who has no settings. */
+static void print_person_terms(struct person_phase phase, struct text *json)
 {
-	const bool is_set[] = {
-		base && person_budget_is_given((const void *)((const char *)base + schema->fields[0].offset)),
-		base && person_limits_are_given((const void *)((const char *)base + schema->fields[1].offset))};
+	const struct schema *schema = schema_find(&person_schema, SLICE("afterwards"))->object;
+	const bool is_set[] = {phase.budget && person_budget_is_given(phase.budget),
+		phase.budget && person_limits_are_given(phase.limits)};
 
-	for (size_t i = 0; i < sizeof(is_set) / sizeof(is_set[0]); i++) {
+	for (size_t i = 0; i < countof(is_set); i++) {
 		const struct schema_field *field = &schema->fields[i];
 
 		if (is_set[i])
-			schema_print_members(&(struct schema){field, 1}, base, json);
+			schema_print_members(&(struct schema){field, 1},
+				&(struct person_afterwards){*phase.budget, *phase.limits, 0}, json);
 		else
 			json_put_string(json, field->name, NULL);
 	}
@@ -563,17 +569,24 @@ static void print_person_terms(const struct schema *schema, const void *base, st
 
 void tenant_print_person_settings(const struct person_settings *person, uint64_t wall_ns, struct text *json)
 {
-	const struct schema *afterwards = schema_find(&person_schema, SLICE("afterwards"))->object;
-	bool holds = person && !person_has_lapsed(person, wall_ns);
+	const struct person_phase now = person ? person_phase_at(person, wall_ns) : (struct person_phase){};
+	struct person_phase step = now.until_ns ? person_phase_at(person, now.until_ns) : now;
 
-	if (holds)
-		print_person_terms(&person_schema, person, json);
-	else
-		print_person_terms(afterwards, person ? &person->afterwards : NULL, json);
-	print_time_or_null(&(uint64_t){holds ? person->until_ns : 0}, json_put(json, "until"));
-	if (holds && person_has_afterwards(person)) {
+	print_person_terms(now, json);
+	print_time_or_null(&now.until_ns, json_put(json, "until"));
+	if (step.until_ns) {
+		json_put_array(json, "steps");
+		for (; step.until_ns; step = person_phase_at(person, step.until_ns)) {
+			json_put_object(json, NULL);
+			print_person_terms(step, json);
+			print_time_or_null(&step.until_ns, json_put(json, "until"));
+			text_char(json, '}');
+		}
+		text_char(json, ']');
+	}
+	if (now.until_ns && person_has_afterwards(person)) {
 		json_put_object(json, "afterwards");
-		print_person_terms(afterwards, &person->afterwards, json);
+		print_person_terms(step, json);
 		text_char(json, '}');
 	}
 	json_put_bool(json, "disabled", person && person->disabled);
@@ -611,6 +624,8 @@ void tenant_print(
 		json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
 	if (kind == TENANT_SCIM_USER)
 		schema_print_members(&scim_user_shown_schema, item, json);
+	else if (kind == TENANT_LINK)
+		schema_print_members(&link_shown_schema, item, json);
 	else
 		schema_print_members(
 			kind == TENANT_PERSONAL_KEY ? &personal_key_shown_schema : shape->schema, item, json);

@@ -26,6 +26,7 @@ enum tenant_kind {
 	TENANT_PERSONAL_KEY,
 	TENANT_PERSON,
 	TENANT_SCIM_USER,
+	TENANT_LINK,
 	TENANT_KINDS
 };
 
@@ -51,6 +52,7 @@ struct tenant_meta {
 struct tenant {
 	enum tenant_kind kind;
 	_Atomic uint32_t references;
+	_Atomic uint32_t used_s; /* wall, of a personal key's last request at this node; 0: none is known */
 	bool declared;           /* its texts are the configuration's, and it has no meta */
 	bool abridged;           /* see abridged.h */
 	size_t kept_bytes;       /* as it counts in the sums of kept.h; 0: it is in no table */
@@ -71,6 +73,7 @@ struct tenant {
 		struct personal_key_settings personal_key;
 		struct person_settings person;
 		struct scim_user_settings scim_user;
+		struct person_link link;
 	} item;
 };
 

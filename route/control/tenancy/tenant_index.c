@@ -81,6 +81,25 @@ const char *tenant_any_case_digest(const char *user, char memory[static PERSON_D
 	return memory;
 }
 
+const void *owned_walk_next(struct owned_walk *walk)
+{
+	for (; walk->at < walk->ids->count; walk->at++, walk->after = SLICE_NONE) {
+		const char *name = walk->ids->of[walk->at].name;
+		char digest[PERSON_DIGEST_BYTES], memory[PERSON_NAME_BYTES];
+		struct tenant_walk keys = tenant_keys_in_any_case(walk->index, walk->kind, name, digest);
+
+		keys.after = walk->after;
+		for (const void *key; (key = tenant_walk_next(&keys));) {
+			const struct slice owner = slice_of_string(tenant_owner_of(walk->kind, key));
+
+			walk->after = keys.after;
+			if (slice_equal(person_fold(&walk->index->people.ids, owner, memory), slice_of_string(name)))
+				return key;
+		}
+	}
+	return NULL;
+}
+
 /* ---- adding and removing a tenant ---- */
 
 /* Adds the tenant to its owner's group, or removes it. `owner` is NULL if the tenant is in no such group. */
@@ -184,6 +203,8 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 		return link_person(index, tenant, in);
 	if (tenant->kind == TENANT_SCIM_USER)
 		return scim_index_link(&index->people.scim, &tenant->item.scim_user, in);
+	if (tenant->kind == TENANT_LINK)
+		return people_link(&index->people, &tenant->item.link, in);
 	if (tenant->kind != TENANT_KEY)
 		return true;
 	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
@@ -256,6 +277,8 @@ static bool enter(struct tenant_index *index, const struct tenant_tables *tables
 	else
 		tenant = is_in_use(whole) ? tenant_borrow(whole) : tenant_refused(whole);
 	tenant_give(&whole);
+	if (tenant && old && old != tenant)
+		tenant->used_s = old->used_s;
 	return tenant && trie_put(by_id, id, tenant, tenant_release) && link_tenant(index, tenant, true);
 }
 
@@ -379,7 +402,7 @@ struct tenant_index *tenant_index_make(const struct settings *base, const struct
 {
 	/* People and keys come last, since they look for their teams and workspaces. */
 	static const enum tenant_kind order[] = {TENANT_WORKSPACE, TENANT_TEAM, TENANT_TOKEN, TENANT_CONNECTION,
-		TENANT_PROJECT, TENANT_PERSONAL_KEY, TENANT_PERSON, TENANT_SCIM_USER, TENANT_KEY};
+		TENANT_PROJECT, TENANT_PERSONAL_KEY, TENANT_LINK, TENANT_PERSON, TENANT_SCIM_USER, TENANT_KEY};
 	static const struct tenant_tables nothing;
 	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
 	bool good = index != NULL;
@@ -387,7 +410,7 @@ struct tenant_index *tenant_index_make(const struct settings *base, const struct
 	_Static_assert(countof(order) == TENANT_KINDS, "each kind has its turn");
 	tables = tables ? tables : &nothing;
 	if (good)
-		index->people.scim.callers = &base->access.callers;
+		index->people.scim.callers = index->people.ids.callers = &base->access.callers;
 	for (unsigned i = 0; good && i < TENANT_KINDS; i++)
 		good = enter_kind(index, base, tables, order[i]);
 	if (good && settle_team_keys(index, base, tables, SLICE_NONE))

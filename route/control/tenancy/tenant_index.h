@@ -98,4 +98,29 @@ static inline struct tenant_walk tenant_personal_keys(
 /* Prints a short name that all spellings of `user` share. Other users may have it too. */
 const char *tenant_any_case_digest(const char *user, char memory[static PERSON_DIGEST_BYTES]);
 
+/* Walks the keys or personal keys of `user` in any spelling, and maybe some others'. `memory` must outlive the walk. */
+static inline struct tenant_walk tenant_keys_in_any_case(const struct tenant_index *index, enum tenant_kind kind,
+	const char *user, char memory[static PERSON_DIGEST_BYTES])
+{
+	return (struct tenant_walk){
+		index, kind, GROUP_ANY_CASE, .owner = slice_of_string(tenant_any_case_digest(user, memory))};
+}
+
+/* Walks the keys or personal keys under all ids of a person. It starts with the first three members set. */
+struct owned_walk {
+	const struct tenant_index *index;
+	enum tenant_kind kind;
+	const struct person_id_list *ids;
+	unsigned at;
+	struct slice after; /* the id of the last key */
+};
+
+const void *owned_walk_next(struct owned_walk *walk); /* NULL at the end */
+
+static inline const char *tenant_owner_of(enum tenant_kind kind, const void *key)
+{
+	return kind == TENANT_KEY ? ((const struct key_settings *)key)->user
+				  : ((const struct personal_key_settings *)key)->user;
+}
+
 #endif

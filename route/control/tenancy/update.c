@@ -486,6 +486,10 @@ static bool work(struct draft *d)
 		return draft_scim(d);
 	if (ask->verb == TENANCY_FOLLOW)
 		return draft_follow_owner(d);
+	if (ask->verb == TENANCY_RELINK)
+		return draft_relink(d);
+	if (ask->verb == TENANCY_LINK || ask->verb == TENANCY_PART)
+		return draft_regroup(d);
 	if (ask->kind == TENANT_PERSON)
 		return draft_change_person(d);
 	if (ask->verb == TENANCY_CREATE)

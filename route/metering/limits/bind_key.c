@@ -100,6 +100,34 @@ static int64_t days_spend_nusd(
 	return scope_spend_nusd(b, entry->budget_place, entry->budget->id, from_day, day);
 }
 
+/* Returns what a user's other ids add from the quarter `start` on, less what an earlier holder spent under their own. */
+static int64_t other_ids_nusd(const struct limit_binding *b, const char *user, uint32_t start, uint32_t day)
+{
+	const uint32_t from_day = start / BUDGET_QUARTERS_A_DAY;
+	struct user_id_walk walk = {b, b->key->workspace, .user = user};
+	const char *id = user_id_next(&walk);
+	int64_t nusd = walk.first_day > from_day ? -scope_spend_nusd(b, BUDGET_USER, id, from_day, walk.first_day - 1) : 0;
+	uint64_t account;
+
+	while ((id = user_id_next(&walk))) {
+		nusd += scope_spend_nusd(b, BUDGET_USER, id, MAX(from_day, walk.first_day), day);
+		if (walk.first_day <= from_day && user_account(walk.workspace, id, NULL, &account))
+			nusd -= spend_before_nusd(b, account, start);
+	}
+	return nusd;
+}
+
+static bool has_other_ids(const struct limit_binding *b, const struct limit_entry *entry)
+{
+	char user[NAME_BYTES_MAX];
+	const struct slice name = entry->budget->match ? bound_name_of(entry).scope : slice_of_string(entry->budget->id);
+	struct user_id_walk walk = {b, b->key->workspace, .user = user};
+
+	*(char *)mempcpy(user, name.data, name.size) = '\0';
+	user_id_next(&walk);
+	return user_id_next(&walk);
+}
+
 int64_t limit_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
 {
@@ -112,6 +140,8 @@ int64_t limit_spend_nusd(
 		return limit_bound_spend_nusd(b, &bound, start, budget_utc_day(moment));
 	}
 	nusd = days_spend_nusd(b, entry, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment));
+	if (entry->budget_place == BUDGET_USER)
+		nusd += other_ids_nusd(b, entry->budget->id, start, budget_utc_day(moment));
 	return nusd - spend_before_nusd(b, entry->hash, start);
 }
 
@@ -224,6 +254,8 @@ static bool make_budget(
 	meter->calendar = calendar;
 	if (!b->store)
 		return true;
+	if (found == ACCOUNT_CURRENT && meter->place == BUDGET_USER && has_other_ids(b, entry))
+		found = ACCOUNT_STALE; /* The predecessor may have counted them apart. */
 	if (!budget_states_restore(b->book, entry->hash, meter))
 		return false;
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)

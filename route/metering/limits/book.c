@@ -28,6 +28,7 @@ struct limit_book *limit_book_open(unsigned shard_count)
 	list_init(&book->recounts.entries);
 	budget_states_init(&book->states);
 	bound_sums_init(&book->bound_sums);
+	pthread_mutex_init(&book->user_spend.linking, NULL);
 	book->recounts.time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
 	book->user_seed = book->recounts.time.now_ns * book->recounts.time.wall_ns;
 	return book;
@@ -52,6 +53,9 @@ void limit_book_close(struct limit_book *book)
 	trie_fini(&book->user_spend.leftovers);
 	trie_fini(&book->user_spend.people);
 	trie_fini(&book->user_spend.matches);
+	trie_fini(&book->user_spend.members);
+	trie_fini(&book->user_spend.linked);
+	pthread_mutex_destroy(&book->user_spend.linking);
 	trie_fini(&book->user_spend.sweep.names);
 	tally_clear(&book->places.counts);
 	limit_history_fini(&book->history);

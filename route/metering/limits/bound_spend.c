@@ -97,17 +97,49 @@ static int64_t covered_nusd(const struct limit_binding *b, const struct bound_na
 	return nusd;
 }
 
+static int64_t scope_nusd(const struct limit_binding *b, const struct bound_name *bound, uint32_t start, uint32_t day)
+{
+	const bool has_workspace = bound->place == BUDGET_TEAM || bound->place == BUDGET_USER;
+
+	return store_spend_nusd(b->store, scope_kinds[bound->place].counter,
+		has_workspace ? slice_of_string(bound->workspace) : bound->scope,
+		has_workspace ? bound->scope : SLICE(""), start / BUDGET_QUARTERS_A_DAY, day);
+}
+
+static int64_t account_nusd(const struct limit_binding *b, const struct bound_name *bound, uint32_t start, uint32_t day)
+{
+	return limit_marked_nusd(b, bound->account, start, day);
+}
+
+/* Adds a sum up over all of a user's ids. Any other scope has one name. */
+static int64_t sum_nusd(typeof(scope_nusd) *nusd_of, const struct limit_binding *b, const struct bound_name *bound,
+	uint32_t start, uint32_t day)
+{
+	char user[NAME_BYTES_MAX];
+	struct user_id_walk walk = {b, bound->workspace, .user = user};
+	struct bound_name one = *bound;
+	int64_t nusd = 0;
+
+	if (bound->place != BUDGET_USER)
+		return nusd_of(b, bound, start, day);
+	*(char *)mempcpy(user, bound->scope.data, bound->scope.size) = '\0';
+	for (const char *id; (id = user_id_next(&walk));) {
+		one.scope = slice_of_string(id);
+		if (walk.first_day <= day && user_account(bound->workspace, id, bound->match, &one.account))
+			nusd += nusd_of(b, &one, MAX(start, walk.first_day * BUDGET_QUARTERS_A_DAY), day);
+	}
+	return nusd;
+}
+
 int64_t limit_bound_spend_nusd(
 	const struct limit_binding *b, const struct bound_name *bound, uint32_t start, uint32_t day)
 {
-	const bool has_workspace = bound->place == BUDGET_TEAM || bound->place == BUDGET_USER;
-	int64_t scope_nusd = store_spend_nusd(b->store, scope_kinds[bound->place].counter,
-		has_workspace ? slice_of_string(bound->workspace) : bound->scope,
-		has_workspace ? bound->scope : SLICE(""), start / BUDGET_QUARTERS_A_DAY, day);
-	int64_t marked_nusd = limit_marked_nusd(b, bound->account, start, day), nusd;
+	const int64_t all_nusd = sum_nusd(scope_nusd, b, bound, start, day);
+	const int64_t marked_nusd = sum_nusd(account_nusd, b, bound, start, day);
+	int64_t nusd;
 
-	if (scope_nusd <= marked_nusd)
+	if (all_nusd <= marked_nusd)
 		return marked_nusd;
-	nusd = covered_nusd(b, bound, start, day);
+	nusd = sum_nusd(covered_nusd, b, bound, start, day);
 	return MAX(nusd, marked_nusd); /* Only the account has the calls whose advisor was of these models. */
 }

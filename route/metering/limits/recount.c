@@ -122,12 +122,29 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, st
 		raised |= recount_window(b, entry, window, moment);
 	b->key = NULL;
 	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace) {
-		if (entry->budget_place == BUDGET_USER && meter->match) /* its limits vary by call */
-			limit_report_spend(b, meter, USER_WINDOWS);
-		else
+		if (entry->budget_place != BUDGET_USER || !meter->match)
 			limit_notify_spend(b, meter, entry->budget_place, moment);
+		if (entry->budget_place == BUDGET_USER) /* whose limits vary by call */
+			limit_report_spend(b, meter, USER_WINDOWS);
 	}
 	return budget_meter_reserved(meter) == 0;
+}
+
+void limit_recount_user(const struct limit_binder *binder, struct limit_entry *user)
+{
+	struct limit_binding binding = limit_binding_of(binder);
+	char memory[NAME_BYTES_MAX];
+
+	follow_clock(binder->book, binder->settings, binder->store);
+	for (const struct budget_meter *meter = user->budget; meter; meter = meter->bounds) {
+		struct limit_entry *entry =
+			meter->match ? limit_entry_find(binder->book, LIMIT_USER, limit_entry_workspace(user),
+					       limit_bound_id(memory, BUDGET_USER, limit_entry_id(user), meter->match))
+				     : user;
+
+		limit_recount_add(binder->book, binder->settings, entry);
+		recount(&binding, binder->table, entry);
+	}
 }
 
 /* Recounts a few watched budgets whose stored spend has changed. It is not inlined, to keep an idle tick cheap. */

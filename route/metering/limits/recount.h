@@ -16,6 +16,9 @@ struct limit_entry;
 /* Has the entry's budget recounted from receipts from now on, for as long as a call can take. */
 void limit_recount_add(struct limit_book *book, const struct settings *settings, struct limit_entry *entry);
 
+/* The same for a user who has got a further id, with their model budgets. The first recount is made at once. */
+void limit_recount_user(const struct limit_binder *binder, struct limit_entry *user);
+
 /*
  * Recounts a few budgets from their receipts, and in a cluster reports some users' spend. Call it several times a
  * second, with the current table.

@@ -451,20 +451,13 @@ static struct user_standing standing_of(struct limit_book *book, const struct bu
 	return all;
 }
 
-static bool hash_user(const char *workspace, const char *id, uint64_t *hash)
-{
-	char memory[NAME_BYTES_MAX];
-
-	return limit_hash_name(LIMIT_USER, limit_name(memory, LIMIT_USER, slice_of_string(workspace), id), hash);
-}
-
 struct user_standing limit_user_standing(struct limit_book *book, const char *workspace, const char *name,
 	enum budget_window window, struct budget_span span, int64_t receipts_nusd)
 {
 	const struct limit_entry *user = limit_user_find(book, workspace, name);
 	uint64_t hash = user ? user->hash : 0;
 
-	if (!user && !hash_user(workspace, name, &hash))
+	if (!user && !user_account(workspace, name, NULL, &hash))
 		return (struct user_standing){.spent_nusd = receipts_nusd};
 	return standing_of(book, user ? user->budget : NULL, hash, window, span, receipts_nusd);
 }
@@ -475,9 +468,8 @@ struct user_standing limit_user_bound_standing(struct limit_book *book, const st
 	const struct limit_entry *user = limit_user_find(book, bound.workspace, bound.user);
 	const struct limit_binding b = {.book = book, .settings = bound.settings, .store = store};
 	struct bound_name name = {BUDGET_USER, bound.workspace, slice_of_string(bound.user), bound.match, 0};
-	char id[NAME_BYTES_MAX];
 
-	if (!hash_user(bound.workspace, limit_bound_id(id, BUDGET_USER, bound.user, bound.match), &name.account))
+	if (!user_account(bound.workspace, bound.user, bound.match, &name.account))
 		return (struct user_standing){0};
 	return standing_of(book, user ? limit_find_bound(user->budget, bound.match) : NULL, name.account, window, span,
 		store ? limit_bound_spend_nusd(&b, &name, span.start, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) : 0);

@@ -6,7 +6,6 @@
 
 /* The most work in one turn. A report writes a durable record, and a new meter reads up to 39 days. */
 enum { REPORTS_A_TURN = 64, BINDS_A_TURN = 256 };
-enum { SWEPT_DAYS = 32 }; /* a month, and a day for time zones */
 
 /* Returns a binding for the workspace with that id. Its `workspace` is NULL if that is gone. */
 static struct limit_binding binding_in(const struct limit_binder *binder, const char *workspace)
@@ -137,14 +136,6 @@ bool user_reports_watch_default(const struct limit_binding *b, const struct budg
 	return true;
 }
 
-static bool has_spent(const struct limit_binding *b, const char *name)
-{
-	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
-
-	return store_spend_nusd(b->store, COUNTER_USER, slice_of_string(b->workspace->id), slice_of_string(name),
-		       today - (SWEPT_DAYS - 1), today) > 0;
-}
-
 /*
  * Starts reporting a person's spend to the cluster in the windows that their own budget limits. A person without a
  * meter waits for a sweep if a whole configuration is bound, which may have very many, or if names come from the body,
@@ -171,7 +162,7 @@ bool user_reports_watch_person(const struct limit_binder *binder, const struct p
 	if (user)
 		return bind_and_notify(&b, person->user) && report_bounds(&b, user, bits);
 	if (binder->table->is_change && !b.workspace->users.from_body)
-		return !has_spent(&b, person->user) || bind_and_notify(&b, person->user);
+		return !user_has_spent(&b, person->user) || bind_and_notify(&b, person->user);
 	spend->sweep.is_due = true;
 	return true;
 }
@@ -235,7 +226,7 @@ static void read_names(struct store_work *work, struct kv *kv)
 	char key[COUNTER_KEY_BYTES_MAX];
 	int rc = 0;
 
-	for (uint32_t age = 0; rc == 0 && age < SWEPT_DAYS; age++)
+	for (uint32_t age = 0; rc == 0 && age < USER_SPEND_DAYS; age++)
 		rc = kv_each(kv, KV_COUNTERS,
 			slice_of(key, counters_day_key(key, COUNTER_USER, today - age, SLICE(""))), note_name, spend);
 }
@@ -260,8 +251,9 @@ static void begin_sweep(const struct limit_binder *binder, struct shard *thread)
 /* Reports a user's spend if a budget watches it and they have no meter yet. False: out of memory. */
 static bool sweep_user(const struct limit_binder *binder, struct slice name)
 {
-	char memory[NAME_BYTES_MAX] = "";
-	const char *workspace = (char *)memcpy(memory, name.data, name.size) + 1, *user = strchr(workspace, '\0') + 1;
+	char memory[NAME_BYTES_MAX] = "", folded[NAME_BYTES_MAX];
+	const char *workspace = (char *)memcpy(memory, name.data, name.size) + 1;
+	const char *user = user_of_id(binder->book, strchr(workspace, '\0') + 1, folded);
 	const struct limit_entry *all = limit_entry_find(binder->book, LIMIT_USER, workspace, "");
 	const struct limit_binding b = binding_in(binder, workspace);
 	unsigned watched = (all ? all->user.watched : 0) | user_own_windows(b.book, workspace, user);

@@ -16,6 +16,8 @@
 #include "route/metering/limits/user.h"
 #include "store/work.h"
 
+#include <pthread.h>
+
 /* A bit for each watched window, and one that says that the workspace's default need not be the user's budget. */
 enum { USER_WINDOWS = (1 << BUDGET_WINDOWS) - 1, USER_VARIES = 1 << BUDGET_WINDOWS };
 
@@ -45,6 +47,8 @@ struct user_spend {
 	struct trie people; /* by workspace, user and team: the bits of a person's own budget, in place of a pointer */
 	struct trie
 		matches; /* by user_match_name(): the windows that such bounds have limited, in place of a pointer */
+	struct trie linked, members; /* user_ids.c: by id, and the same by user and id */
+	pthread_mutex_t linking;     /* of those two, for a thread that walks them */
 	_Atomic(struct limit_entry *) due;
 	struct limit_entry *reporting; /* taken from `due` */
 	struct {
@@ -76,6 +80,27 @@ static inline unsigned user_windows_of_budget(const struct budget_settings *budg
 }
 
 /* The functions that return a bool return false when out of memory. */
+
+constexpr uint32_t USER_SPEND_DAYS = 32; /* a month, and a day for time zones */
+
+/*
+ * user_ids.c: walks the names under which a user may have receipts. It starts with the first three members set, and the
+ * binding needs its book and its store. Any thread but a shard's.
+ */
+struct user_id_walk {
+	const struct limit_binding *binding;
+	const char *workspace, *user;
+	uint32_t first_day; /* of the name at hand, whose earlier receipts are somebody else's */
+	bool has_begun;
+	char member[STORE_SPELLING_BYTES]; /* empty: the user themselves */
+	char spelling[STORE_SPELLING_BYTES];
+};
+
+const char *user_id_next(struct user_id_walk *walk); /* `user` itself comes first; NULL at the end */
+bool user_has_spent(const struct limit_binding *binding, const char *user); /* lately, in the binding's workspace */
+/* Finds the name of a user's account, or with a `match` that of their bound by model. */
+bool user_account(const char *workspace, const char *user, const char *match, uint64_t *account);
+const char *user_of_id(const struct limit_book *book, const char *id, char memory[static 512]);
 
 /* user_leftovers.c */
 uint32_t limit_workspace_tag(const char *workspace); /* never 0 */

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/metering/limits/user.h"
+#include "route/serve/request/disabled_user.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -453,6 +454,7 @@ bool poll_hold(struct job *job)
 {
 	struct poll *poll = make_poll(job);
 	struct request *request;
+	char memory[PERSON_NAME_BYTES];
 	struct slice user;
 	bool held;
 
@@ -461,7 +463,8 @@ bool poll_hold(struct job *job)
 	request = poll->call.request;
 	user = arena_copy(&request->arena, job->record.user);
 	held = !user.size || !request->workspace ||
-	       !limit_user_find(request->worker->limits->book, request->workspace->id, user.data) ||
+	       !limit_user_find(request->worker->limits->book, request->workspace->id,
+		       request_resolve_user(request, user.data, memory)) ||
 	       call_bind_user(&poll->call, user) == 0;
 	held = held && hold_money(poll);
 	request_release(request);

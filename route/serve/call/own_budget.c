@@ -76,7 +76,8 @@ static bool weigh(const struct request *request, const struct budget_scope *scop
 /* A person without a budget is told nothing, since their key's spend would tell of their colleagues. */
 static bool find_persons(struct request *request, const struct model_settings *model, struct own_budget *fullest)
 {
-	const char *name = request_proven_user(request);
+	char memory[PERSON_NAME_BYTES];
+	const char *name = request_resolve_user(request, request_proven_user(request), memory);
 	struct person_terms terms = request_user_terms(request, slice_of_string(name));
 	const struct limit_entry *user = limit_user_find(request->worker->limits->book, request->workspace->id, name);
 	struct budget_scope scope;

@@ -16,7 +16,8 @@ struct call_user {
 	struct limit_entry *entry;
 	struct person_terms terms; /* in the request's own snapshot */
 	int result;
-	char name[];
+	struct slice given; /* the name that the call has brought, for its receipt */
+	char name[];        /* the id under which that counts */
 };
 
 struct user_wait {
@@ -90,14 +91,20 @@ enum call_step call_refuse_nameless(struct call *call)
 static struct call_user *make_user(struct call *call, struct slice name)
 {
 	struct request *request = call->request;
-	struct call_user *user = arena_alloc(&request->arena, sizeof(*user) + name.size + 1);
+	char memory[PERSON_NAME_BYTES];
+	const struct slice id = person_resolve(&request->snapshot->keys->people.ids, name, memory);
+	const size_t given_at = id.data == name.data ? 0 : id.size + 1;
+	struct call_user *user = arena_alloc(&request->arena, sizeof(*user) + given_at + name.size + 1);
 
 	if (!user)
 		return NULL;
-	*user = (struct call_user){.terms = request_user_terms(request, name)};
+	*user = (struct call_user){
+		.terms = request_user_terms(request, id), .given = slice_of(user->name + given_at, name.size)};
 	if (user->terms.model_entry_count && !request_list_models(request, &user->terms))
 		return NULL;
-	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
+	if (given_at)
+		*(char *)mempcpy(user->name, id.data, id.size) = '\0';
+	*(char *)mempcpy(user->name + given_at, name.data, name.size) = '\0';
 	call->user = user;
 	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
 	return user;
@@ -112,7 +119,7 @@ static enum call_step note_user(struct call *call, struct slice name)
 		return call_refuse_memory(call);
 	if (!user->entry)
 		call->user = NULL;
-	call->receipt.user = slice_of_string(user->name);
+	call->receipt.user = user->given;
 	return CALL_NEXT;
 }
 
@@ -290,7 +297,7 @@ enum call_step step_user_found(struct call *call)
 		return call_refuse(call, api_error_of(403, SLICE("too_many_users"), SLICE(TOO_MANY_USERS), SLICE_NONE));
 	if (call->user->result < 0)
 		return call_refuse_memory(call);
-	call->receipt.user = slice_of_string(call->user->name);
+	call->receipt.user = call->user->given;
 	return CALL_NEXT;
 }
 
@@ -308,13 +315,14 @@ static bool first_called_outside(const struct limit_entry *user, const char *tea
 /* Every node knows a person's personal keys. Without any, this node goes by the first call that it saw. */
 static __attribute__((noinline)) bool signs_in_outside(const struct call *call, const struct key_settings *key)
 {
-	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk walk = tenant_personal_keys(call->request->snapshot->keys, call->user->name, digest);
+	struct person_id_list ids;
+	struct owned_walk walk = {call->request->snapshot->keys, TENANT_PERSONAL_KEY, .ids = &ids};
 	const struct slice team = slice_of_string(key->team);
 	const struct personal_key_settings *own;
 	bool is_outside = first_called_outside(call->user->entry, key->team);
 
-	while ((own = tenant_walk_next(&walk))) {
+	person_list_ids(&walk.index->people.ids, call->user->given, &ids);
+	while ((own = owned_walk_next(&walk))) {
 		if (slice_equal(team, slice_of_string(own->team)))
 			return false;
 		is_outside |= strcmp(own->workspace, key->workspace) == 0;
@@ -388,5 +396,5 @@ bool call_user_scope(const struct call *call, struct budget_scope *scope)
 
 const char *call_user_name(const struct call *call)
 {
-	return call->user->name;
+	return call->user->given.data;
 }

@@ -12,6 +12,7 @@
 #include "route/serve/call/user.h"
 #include "route/serve/local/holder_keys.h"
 #include "route/serve/local/pages.h"
+#include "route/serve/request/disabled_user.h"
 #include "route/serve/request/personal_key.h"
 #include "route/serve/request/user_header.h"
 #include "route/settings/text.h"
@@ -124,6 +125,7 @@ struct binding {
 	struct request *request;
 	void (*respond)(struct request *request);
 	struct strings teams; /* for GET /v1/me */
+	char id[PERSON_NAME_BYTES];
 };
 
 const struct limit_user_binding *holder_meter(const struct request *request)
@@ -415,7 +417,8 @@ static void open_meter(struct request *request, struct limit_user_opening *openi
 	*opening = (struct limit_user_opening){.binding = {.book = worker->limits->book,
 						       .store = worker->services->store,
 						       .workspace = request->workspace,
-						       .name = request->person->user,
+						       .name = request_resolve_user(request, request->person->user,
+							       container_of(opening, struct binding, opening)->id),
 						       .key = request->key,
 						       .is_person = true,
 						       .settings = request->settings,

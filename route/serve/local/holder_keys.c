@@ -12,6 +12,7 @@
 #include "route/serve/request/personal_key.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { FRAME_BYTES = 2048, JSON_BYTES_A_BYTE = 6 };
 
@@ -20,9 +21,9 @@ struct change {
 	struct request *request;
 	holder_key_made *respond;
 	void *context;
-	struct slice new_key;                        /* its settings, while others are removed first; NULL data: none */
-	const struct personal_key_settings *removed; /* the last of those */
-	unsigned replaced_count;                     /* how many working keys have yet to go */
+	struct slice new_key;                   /* its settings, while others are removed first; NULL data: none */
+	unsigned replaced_count, removed_count; /* how many working keys have to go, and how many have */
+	const struct personal_key_settings *removed[];
 };
 
 static bool refuse_off(struct request *request, struct slice message)
@@ -120,18 +121,32 @@ static bool works(const struct request *request, const struct personal_key_setti
 	return key->expires_at_ns > request->received_wall_ns;
 }
 
-/* Ids rise with the time, and so does the walk. `after` is NULL for the oldest. */
-static const struct personal_key_settings *next_of_device_flow(
-	const struct request *request, const struct personal_key_settings *after)
+/* A key that is in use counts as newer than those made within the next hour, which may never be used. */
+static uint64_t last_needed_s(const struct personal_key_settings *key)
+{
+	const struct tenant *tenant = container_of(key, struct tenant, item.personal_key);
+
+	return MAX(tenant->used_s + UINT64_C(3600), tenant->meta.created_ns / NS_PER_S);
+}
+
+/* Returns the key of the device flow that was needed longest ago, and among equals the oldest. Ids rise with the time.
+ */
+static const struct personal_key_settings *least_used(const struct request *request, const struct change *change)
 {
 	char person[PERSON_DIGEST_BYTES];
 	struct tenant_walk walk = tenant_personal_keys(request->snapshot->keys, request->person->user, person);
-	const struct personal_key_settings *key;
+	const struct personal_key_settings *key, *least = NULL;
 
-	do
-		key = tenant_walk_next(&walk);
-	while (key && !(key->device_flow && works(request, key) && (!after || strcmp(key->id, after->id) > 0)));
-	return key;
+	while ((key = tenant_walk_next(&walk))) {
+		bool is_gone = false;
+
+		for (unsigned i = 0; change && i < change->removed_count; i++)
+			is_gone |= change->removed[i] == key;
+		if (key->device_flow && works(request, key) && !is_gone &&
+			(!least || last_needed_s(key) < last_needed_s(least)))
+			least = key;
+	}
+	return least;
 }
 
 /* More than one has to go after the limit was lowered. None goes unless that makes room. */
@@ -150,7 +165,7 @@ static unsigned count_replaced(const struct request *request)
 
 const struct personal_key_settings *holder_replaced_key(const struct request *request)
 {
-	return count_replaced(request) ? next_of_device_flow(request, NULL) : NULL;
+	return count_replaced(request) ? least_used(request, NULL) : NULL;
 }
 
 /* NULL: the person has none. */
@@ -189,10 +204,11 @@ static void go_on_making(struct change *change)
 {
 	struct slice settings = change->new_key;
 
-	if (change->replaced_count) {
-		change->replaced_count--;
-		change->removed = next_of_device_flow(change->request, change->removed);
-		ask(change, TENANCY_REMOVE, slice_of_string(change->removed->id), SLICE_NONE);
+	if (change->removed_count < change->replaced_count) {
+		const struct personal_key_settings *key = least_used(change->request, change);
+
+		change->removed[change->removed_count++] = key;
+		ask(change, TENANCY_REMOVE, slice_of_string(key->id), SLICE_NONE);
 	} else {
 		change->new_key = SLICE_NONE;
 		ask(change, TENANCY_CREATE, SLICE_NONE, settings);
@@ -235,7 +251,7 @@ static void on_changed(struct tenancy_ask *done)
 /* NULL: refused. */
 static struct change *make_change(struct request *request)
 {
-	struct change *change = page_alloc(request, sizeof(*change));
+	struct change *change = page_alloc(request, sizeof(*change) + count_replaced(request) * sizeof(void *));
 
 	if (!change)
 		return NULL;
@@ -329,13 +345,15 @@ static struct slice print_settings(
 	struct text claims = arena_text(&request->arena, token_bytes + KEY_CLAIMS_FRAME_BYTES);
 	struct text settings =
 		arena_text(&request->arena, KEY_ORDER_BODY_BYTES + FRAME_BYTES + JSON_BYTES_A_BYTE * token_bytes);
+	struct person by_rules = {.issuer = request->person->issuer}; /* whose team may have disabled them */
 	struct slice padded = SLICE_NONE;
 
+	person_apply_rules(request->worker->json, &by_rules);
 	key_claims_print(request->person->issuer, request->worker->json, expires_at_ns, &claims);
 	text_char(&settings, '{');
 	if (order) {
 		json_put_text(&settings, "name", order->name);
-		json_put_bool(&settings, "team_chosen", order->team.data != NULL);
+		json_put_bool(&settings, "team_chosen", order->team.data || rule != by_rules.key_rule);
 		json_put_bool(&settings, "device_flow", order->device_flow);
 	}
 	json_put_string(&settings, "user", request->person->user);

@@ -12,6 +12,13 @@ static inline const char *request_proven_user(const struct request *request)
 	return request->key ? request->key->user : NULL;
 }
 
+/* Returns the id under which `name` counts, which its meters have. It lasts as long as `name` and the snapshot. */
+static inline const char *request_resolve_user(
+	const struct request *request, const char *name, char memory[static PERSON_NAME_BYTES])
+{
+	return person_resolve(&request->snapshot->keys->people.ids, slice_of_string(name), memory).data;
+}
+
 /* Whom the request's token, key or header names. Empty: nobody, or the header has left with the client. */
 static inline struct slice request_user_in_head(const struct request *request)
 {

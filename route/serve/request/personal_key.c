@@ -24,6 +24,16 @@ static int read_person(const struct request *request, const struct snapshot *sna
 	return -EPERM;
 }
 
+/* Shards share the word, so it is written at most once a second. */
+static void note_use(const struct request *request, const struct personal_key_settings *key)
+{
+	struct tenant *tenant = (struct tenant *)(uintptr_t)container_of(key, struct tenant, item.personal_key);
+	const uint32_t now_s = (uint32_t)(request->received_wall_ns / NS_PER_S);
+
+	if (atomic_load_explicit(&tenant->used_s, memory_order_relaxed) != now_s)
+		atomic_store_explicit(&tenant->used_s, now_s, memory_order_relaxed);
+}
+
 void personal_key_identify(struct request *request, struct slice secret)
 {
 	const struct snapshot *snapshot = request->snapshot;
@@ -33,6 +43,7 @@ void personal_key_identify(struct request *request, struct slice secret)
 
 	if (!key)
 		return;
+	note_use(request, key);
 	request->identifying.personal_key_id = arena_copy_padded(&request->arena, slice_of_string(key->id)).data;
 	if (request->identifying.personal_key_id && key->expires_at_ns <= request->received_wall_ns)
 		return;

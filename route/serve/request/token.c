@@ -35,6 +35,8 @@ struct entry {
 	uint64_t index_id;                /* of the index that `caller` points into */
 	struct caller caller;
 	struct person person;
+	struct person_shown shown;
+	bool borrows_address; /* in that index */
 	size_t token_bytes;
 	char token[];
 };
@@ -57,10 +59,12 @@ struct verification {
 	struct request *request;
 	struct slice token;
 	struct person person;
+	struct person_shown shown;
+	bool links_ids;   /* It shows something new of them. */
 	uint64_t address; /* by which forgeries are counted */
 	void (*done)(void *user);
 	void *user;
-	struct following *following; /* NULL: no key follows this token */
+	struct following *following; /* NULL: no key follows this token, and it links nothing */
 };
 
 /* ---- the cache ---- */
@@ -120,6 +124,7 @@ static bool remember(struct token_cache *cache, const struct verification *verif
 	*entry = (struct entry){.settings_id = request->settings->access.callers.id,
 		.generation = verified->check.generation,
 		.person = verified->person,
+		.shown = verified->shown,
 		.token_bytes = token.size};
 	memcpy(entry->token, token.data, token.size);
 	if (!way)
@@ -130,6 +135,46 @@ static bool remember(struct token_cache *cache, const struct verification *verif
 	cache->bytes += bytes;
 	*way = (struct cache_way){hash, request_now_ns(request), entry};
 	return true;
+}
+
+/* Refusals are rare, so the token is read again for them. NULL: memory ran out. */
+static const struct json_parser *view_claims(struct request *request)
+{
+	const struct token_cache *cache = request->worker->tenancy->tokens;
+	struct slice token = key_presented(&request->http->head);
+	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
+	struct jwt jwt;
+
+	return cache && memory && jwt_read(token, cache->json, memory, &jwt) == TOKEN_GOOD ? cache->json : NULL;
+}
+
+static bool is_admitted(const struct request *request, const struct key_settings *key)
+{
+	return key && !people_disable(&request->snapshot->keys->people, key, slice_of_string(request->person->user));
+}
+
+/* Somebody who is disabled in their first team still manages their keys of the others. Their calls do not move. */
+static __attribute__((noinline)) void choose_admitting_team(struct request *request)
+{
+	const struct snapshot *snapshot = request->snapshot;
+	const struct claim_rule *rule = NULL;
+	struct person person = *request->person;
+	const struct json_parser *claims;
+
+	if (!slice_starts_with(request->http->head.path, SLICE("/v1/me")) || !request->caller.key ||
+		is_admitted(request, request->caller.key) || !(claims = view_claims(request)))
+		return;
+	while ((rule = person_next_team(claims, &person, rule))) {
+		const struct caller caller = caller_of_key_id(snapshot->keys, snapshot->limits, rule->key_id);
+
+		if (!is_admitted(request, caller.key))
+			continue;
+		person.key_rule = rule;
+		person.key_id = rule->key_id;
+		request->token_fault = request_set_person(request, &person) ? TOKEN_GOOD : TOKEN_BUSY;
+		request->caller = request->token_fault ? (struct caller){0} : caller;
+		return;
+	}
 }
 
 bool token_recall(struct request *request, struct slice token)
@@ -148,13 +193,19 @@ bool token_recall(struct request *request, struct slice token)
 	if (entry->index_id != snapshot->keys->id) {
 		entry->index_id = snapshot->keys->id;
 		entry->caller = caller_of_key_id(snapshot->keys, snapshot->limits, entry->person.key_id);
+		entry->borrows_address =
+			person_borrows_address(&snapshot->keys->people.ids, &entry->person, &entry->shown);
 	}
-	if (!person_may_ask(&entry->person, request->http->head.path))
+	if (entry->borrows_address)
+		request->token_fault = TOKEN_UNVERIFIED;
+	else if (!person_may_ask(&entry->person, request->http->head.path))
 		request->token_fault = TOKEN_AUDIENCE;
 	else if (!request_set_person(request, &entry->person))
 		request->token_fault = TOKEN_BUSY;
 	else
 		request->caller = entry->caller;
+	if (!request->route->begin && !request->token_fault)
+		choose_admitting_team(request);
 	return true;
 }
 
@@ -191,16 +242,29 @@ static uint16_t *checks_of_address(struct token_cache *cache, const struct verif
 	return &cache->checks_of_address[(verification->address >> 32) % ADDRESS_BUCKETS];
 }
 
-/* It has the person's own keys take the claims of their new token. */
+/* It has the person's ids and own keys take the claims of their new token. */
 struct following {
 	struct tenancy_ask ask;
 	struct verification *verification;
 };
 
-/* A page may show those keys. A call or an admin never waits for the store. */
-static bool awaits_following(const struct request *request)
+/* A page may show those keys. A call or an admin waits for the store only for a link, which decides who they are. */
+static bool awaits_following(const struct verification *verification)
 {
-	return request->route->access == ACCESS_KEY && !request->route->begin;
+	const struct route *route = verification->request->route;
+
+	return verification->links_ids || (route->access == ACCESS_KEY && !route->begin);
+}
+
+static bool shows_new_link(const struct verification *verification)
+{
+	const struct person_ids *ids = &verification->request->snapshot->keys->people.ids;
+	struct person_claim claims[TOKEN_CLAIMS_MAX];
+
+	for (unsigned i = person_claims_of_token(ids, &verification->person, &verification->shown, claims); i--;)
+		if (person_judge_claim(ids, &claims[i]) != CLAIM_IDLE)
+			return true;
+	return false;
 }
 
 static void on_followed(struct tenancy_ask *ask)
@@ -209,7 +273,7 @@ static void on_followed(struct tenancy_ask *ask)
 	struct request *request = verification->request;
 
 	free(ask->replication.unconfirmed);
-	if (awaits_following(request))
+	if (awaits_following(verification))
 		verification->done(verification->user);
 	request_release(request);
 }
@@ -223,7 +287,10 @@ static bool prepare_following(struct verification *verification, const struct js
 	struct tenant_walk keys = tenant_personal_keys(request->snapshot->keys, person->user, digest);
 	struct following *following;
 
-	if (!key_claims_are_whole(person, claims) || !tenant_walk_next(&keys))
+	person_read_shown(
+		&request->settings->access.callers, claims, person, request->received_wall_ns, &verification->shown);
+	verification->links_ids = shows_new_link(verification);
+	if (!verification->links_ids && (!key_claims_are_whole(person, claims) || !tenant_walk_next(&keys)))
 		return true;
 	verification->following = following = arena_alloc(&request->arena, sizeof(*following));
 	if (!following)
@@ -233,6 +300,7 @@ static bool prepare_following(struct verification *verification, const struct js
 		.done = on_followed,
 		.verb = TENANCY_FOLLOW,
 		.kind = TENANT_PERSONAL_KEY,
+		.holds_up_call = verification->links_ids && request->route->begin,
 		.body = arena_copy_padded(&request->arena, json_document(claims))};
 	request_actor(request, &following->ask.actor);
 	following->ask.actor.is_person = following->ask.actor.without_role = true;
@@ -260,7 +328,7 @@ static void on_checked(struct letter *letter)
 	if (!request->token_fault && verification->following) {
 		request_hold(request);
 		tenancy_ask_start(request->worker->services->tenancy, &verification->following->ask);
-		if (awaits_following(request))
+		if (awaits_following(verification))
 			return;
 	}
 	verification->done(verification->user);
@@ -324,17 +392,6 @@ bool token_verify(struct request *request, struct slice token, void (*done)(void
 
 /* ---- a refusal ---- */
 
-/* Refusals are rare, so the token is read again for them. NULL: memory ran out. */
-static const struct json_parser *view_claims(struct request *request)
-{
-	const struct token_cache *cache = request->worker->tenancy->tokens;
-	struct slice token = key_presented(&request->http->head);
-	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
-	struct jwt jwt;
-
-	return cache && memory && jwt_read(token, cache->json, memory, &jwt) == TOKEN_GOOD ? cache->json : NULL;
-}
-
 struct slice token_explain_no_rule(struct request *request, struct slice plain)
 {
 	const struct json_parser *json = view_claims(request);
@@ -390,6 +447,8 @@ struct api_error token_refusal(struct request *request)
 		[TOKEN_EARLY] = "This token is not valid yet. Check the clocks.",
 		[TOKEN_SIGNATURE] = "This token's signature is wrong.",
 		[TOKEN_UNKNOWN_KEY] = "This token is not signed by a key that its issuer publishes.",
+		[TOKEN_UNVERIFIED] = "This token's address is not verified, and somebody else has signed in with it. "
+				     "Verify it at your identity provider.",
 		[TOKEN_ISSUER_DOWN] = "The key of this token cannot be fetched from its issuer. Try again in a moment.",
 		[TOKEN_BUSY] = "The gateway cannot check more tokens at the moment. Try again.",
 	};

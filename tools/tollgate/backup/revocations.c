@@ -150,6 +150,12 @@ static const char *judge_scim_user(const struct tenant *before, const struct ten
 	return !is_active(after) && (!before || is_active(before)) ? "deactivated" : "";
 }
 
+/* Links say which ids a block covers. */
+static const char *judge_link(const struct tenant *before, const struct tenant *after)
+{
+	return before && after->meta.updated_ns <= before->meta.updated_ns ? NULL : "";
+}
+
 static const struct {
 	enum tenant_kind kind;
 	const char *(*judge)(const struct tenant *before, const struct tenant *after); /* "": kept, but not listed */
@@ -159,6 +165,7 @@ static const struct {
 	{TENANT_PERSONAL_KEY, judge_secret},
 	{TENANT_PERSON, judge_person},
 	{TENANT_SCIM_USER, judge_scim_user},
+	{TENANT_LINK, judge_link},
 };
 
 static const char *name_of(const struct tenant *tenant)

@@ -1,6 +1,6 @@
 /*
- * People know each other by name, and receipts know them by id. One person may have several ids: a front end names them
- * by their address, which is only the name of the id that their token has.
+ * People know each other by name, and the gateway knows them by id. It lists each person once in a workspace, with all
+ * ids that it has linked. Somebody else's id may still be their name, if nothing has shown that the two are one.
  */
 #ifndef TOOLS_TOLLGATE_CLI_PERSON_NAMES_H
 #define TOOLS_TOLLGATE_CLI_PERSON_NAMES_H
@@ -16,6 +16,8 @@ enum {
 struct listed_person {
 	char id[PERSON_NAMES_ID_BYTES], name[PERSON_NAMES_ID_BYTES];
 	char workspace[PERSON_NAMES_PLACE_BYTES], team[PERSON_NAMES_PLACE_BYTES];
+	char further_ids[4 * PERSON_NAMES_ID_BYTES]; /* as many as fit, each followed by a line feed */
+	bool has_word_as_id;
 };
 
 /* It is zeroed at first, and its owner frees `list`. */
@@ -35,10 +37,14 @@ bool people_in_audit_log(
 	struct client *client, const struct arguments *arguments, const char *word, struct listed_people *people);
 
 /*
- * Finds the id of the person named `word`, and warns of their other ids. It uses `word` itself if that is somebody's
- * id, or nobody's name. Returns false after a line on stderr, also when several people have the name.
+ * Finds the id of the person named `word`, and warns of namesakes. It uses `word` itself if that is nobody's id or
+ * name. Returns false after a line on stderr, also when several people have the name.
  */
 bool person_id_of(struct client *client, const struct arguments *arguments, const char *word,
+	char id[static PERSON_NAMES_ID_BYTES]);
+
+/* The same for a filter of receipts, which have the one id that each call brought. */
+bool person_filter_of(struct client *client, const struct arguments *arguments, const char *word,
 	char id[static PERSON_NAMES_ID_BYTES]);
 
 /* Writes /admin/people/ID, then `rest`, then the query. `workspace` and `team` may be NULL. False after a line on

@@ -55,22 +55,38 @@ static unsigned long count_at(const struct client *client, const char *name)
 	return strtoul(client_text(client, 0, name).data, NULL, 10);
 }
 
-static bool offboard_one(struct offboarding *o, const struct listed_person *person, const char *team)
+static void print_places(const struct client *client, const char *team, struct text *places)
+{
+	const json_ref first = client_first(client, 0, "workspaces");
+	const size_t count = first == JSON_NONE ? 0 : json_count(client->parser, client_find(client, 0, "workspaces"));
+
+	if (team || count <= 1)
+		text_append(places, team ? "the team " : "the workspace ",
+			client_text(client, 0, team ? "team" : "workspace"));
+	else
+		text_format(places, "%zu workspaces", count);
+}
+
+/* Without a workspace or a team, the gateway covers all of the admin's workspaces. */
+static bool offboard_one(
+	struct offboarding *o, const struct listed_person *person, const char *workspace, const char *team)
 {
 	struct client *client = o->client;
 	char path[CLIENT_PATH_BYTES];
 	unsigned long personal_count;
+	LOCAL_TEXT(places, LINE_BYTES);
 
-	if (!person_path(client, person->id, "/offboard", person->workspace, team, path) ||
+	if (!person_path(client, person->id, "/offboard", workspace, team, path) ||
 		!client_ask(client, "POST", path, "{}"))
 		return false;
 	personal_count = count_at(client, "revoked_personal_keys");
+	print_places(client, team, &places);
 	if (client->json)
 		client_show(client, 0);
 	else
 		terminal_format_line(stdout,
-			"%s is disabled in the %s %s. Personal keys revoked: %lu. Accounts at MCP servers forgotten: %lu.",
-			person->id, team ? "team" : "workspace", team ? team : person->workspace, personal_count,
+			"%s is disabled in %.*s. Personal keys revoked: %lu. Accounts at MCP servers forgotten: %lu.",
+			person->id, SLICE_ARGUMENTS(text_slice(&places)), personal_count,
 			count_at(client, "forgotten_accounts"));
 	if (count_at(client, "revoked_keys") > personal_count)
 		terminal_format_line(o->report, "Virtual keys of theirs revoked: %lu.",
@@ -80,10 +96,19 @@ static bool offboard_one(struct offboarding *o, const struct listed_person *pers
 
 /* ---- what still works ---- */
 
-static bool is_offboarded_id(const struct offboarding *o, const char *word)
+/* Whether one of the first `count` people has this id. */
+static bool is_among(const struct offboarding *o, size_t count, const char *id)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(o->people.list[i].id, id) == 0)
+			return true;
+	return false;
+}
+
+static bool has_offboarded_word(const struct offboarding *o)
 {
 	for (size_t i = 0; i < o->people.match_count; i++)
-		if (strcmp(o->people.list[i].id, word) == 0)
+		if (o->people.list[i].has_word_as_id)
 			return true;
 	return false;
 }
@@ -92,14 +117,15 @@ static bool is_offboarded_id(const struct offboarding *o, const char *word)
 static void tell_what_is_left(const struct offboarding *o, const char *who)
 {
 	fputs("What still works:\n", o->report);
-	if (!is_offboarded_id(o, who))
+	if (!has_offboarded_word(o))
 		terminal_format_line(o->report,
 			"- A shared application that names them \"%s\", which is not their id here. Remove them there too.",
 			who);
 	for (size_t i = o->people.match_count; i < o->people.count; i++)
-		terminal_format_line(o->report,
-			"- The id %s in the workspace %s, which is their name. If it is theirs, offboard it too.",
-			o->people.list[i].id, o->people.list[i].workspace);
+		if (!is_among(o, o->people.match_count, o->people.list[i].id))
+			terminal_format_line(o->report,
+				"- The id %s in the workspace %s, which is their name. If it is theirs, offboard it too.",
+				o->people.list[i].id, o->people.list[i].workspace);
 	for (uintptr_t place = 1; place <= o->left.count; place++)
 		for (const struct trie_entry *line = trie_first(&o->left); line;
 			line = trie_after(&o->left, line->name))
@@ -112,6 +138,7 @@ static void tell_what_is_left(const struct offboarding *o, const char *who)
 static bool list_matches(struct offboarding *o, const struct arguments *arguments)
 {
 	const char *who = arguments->operand;
+	size_t count = 0;
 
 	if (!people_called(o->client, arguments, who, &o->people) ||
 		!people_in_audit_log(o->client, arguments, who, &o->people))
@@ -124,13 +151,14 @@ static bool list_matches(struct offboarding *o, const struct arguments *argument
 	for (size_t i = 0; i < o->people.match_count; i++) {
 		const struct listed_person *person = &o->people.list[i];
 
+		count += !is_among(o, i, person->id);
 		terminal_format_line(o->report, "Found %s (name: %s, workspace: %s, team: %s)", person->id,
 			*person->name ? person->name : "-", person->workspace, *person->team ? person->team : "-");
 	}
 	fflush(o->report);
-	return o->people.match_count == 1 || argument(arguments, "yes") ||
-	       client_fail(o->client, "%zu people match, so nothing was changed (add --yes to offboard them all)",
-		       o->people.match_count);
+	return count == 1 || argument(arguments, "yes") ||
+	       client_fail(
+		       o->client, "%zu people match, so nothing was changed (add --yes to offboard them all)", count);
 }
 
 static bool offboard_all(struct offboarding *o, const struct arguments *arguments)
@@ -141,9 +169,15 @@ static bool offboard_all(struct offboarding *o, const struct arguments *argument
 	if (!list_matches(o, arguments) || !client_get(o->client, "/admin/me"))
 		return false;
 	is_of_teams = client_find(o->client, 0, "bounds.teams") != JSON_NONE;
-	for (const struct listed_person *person = o->people.list; person < o->people.list + o->people.match_count;
-		person++)
-		good &= offboard_one(o, person, !team && is_of_teams && *person->team ? person->team : team);
+	for (size_t i = 0; i < o->people.match_count; i++) {
+		const struct listed_person *person = &o->people.list[i];
+
+		if (team || is_of_teams)
+			good &= offboard_one(
+				o, person, person->workspace, !team && *person->team ? person->team : team);
+		else if (!is_among(o, i, person->id))
+			good &= offboard_one(o, person, argument(arguments, "workspace"), NULL);
+	}
 	if (o->left.count)
 		tell_what_is_left(o, arguments->operand);
 	return good;

@@ -1,4 +1,5 @@
 /* `tollgate people`: lists end users, and changes their own settings, through the admin API. */
+#include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/listing.h"
 #include "tools/tollgate/commands/offboard.h"
@@ -12,6 +13,8 @@ static const struct command_verb verbs[] = {
 	{"show", "PERSON", "print a person, and the budget that applies to them"},
 	{"update", "PERSON", "change a person's own settings"},
 	{"offboard", "PERSON", "disable them, end their admin role and revoke their own keys"},
+	{"link", "PERSON", "make the person with the id of --id one with them"},
+	{"part", "PERSON", "make their id of --id a person of its own"},
 	{0},
 };
 
@@ -28,9 +31,10 @@ static const struct command_option options[] = {
 		.choices = "daily_usd weekly_usd monthly_usd per_request_usd models", .verbs = "update"},
 	{"unlimited-rate", "FIELD", "a limit that does not bind them, once for each",
 		.choices = "rpm rph rpd tpm concurrency", .verbs = "update"},
-	{"until", "TIME", "when their budget and limits end: 2026-01-31T12:00:00Z, or 12h, 30d from now, or null",
+	{"until", "TIME", "when these amounts end: 2026-01-31T12:00:00Z, or 12h, 30d from now, or null",
 		.verbs = "update"},
 	{"disabled", "BOOL", "true: refuse their calls", .verbs = "update"},
+	{"id", "ID", "the other id", .verbs = "link part"},
 	{"yes", NULL, "go on when several people have this id or name", .verbs = "offboard"},
 	{0},
 };
@@ -47,9 +51,10 @@ static const struct table_column columns[] = {
 	{"UNACCOUNTED", NULL, COLUMN_NUMBER, 12, 3},
 	{"LAST SEEN", "last_seen", COLUMN_TIME, 27, 4},
 	{"NAME", "name", COLUMN_NAME, 1, 0},
+	{"OTHER IDS", NULL, COLUMN_NAME, 1, 4},
 	{0},
 };
-enum { FIRST_WINDOW_COLUMN = 5 };
+enum { FIRST_WINDOW_COLUMN = 5, IDS_COLUMN = 11 };
 
 /* The number is followed by more JSON, which ends it. A missing one reads as 0. */
 static double number_at(const struct client *client, json_ref object, const char *path)
@@ -76,11 +81,26 @@ static json_ref tightest_window(const struct client *client, json_ref person)
 	return tightest;
 }
 
+static void print_other_ids(const struct client *client, json_ref person, struct text *cell)
+{
+	const json_ref own = client_first(client, person, "ids");
+
+	for (json_ref at = own == JSON_NONE ? own : json_next(client->parser, own); at != JSON_NONE;
+		at = json_next(client->parser, at))
+		text_append(cell, cell->size ? "," : "", client_text(client, at, "id"));
+	if (!cell->size)
+		text_char(cell, '-');
+}
+
 static void print_cell(void *, const struct client *client, json_ref person, unsigned column, struct text *cell)
 {
 	static const char *const members[] = {"window", "limit_usd", "spent_usd", "unaccounted_usd"};
 
-	text_add(cell, client_text(client, tightest_window(client, person), members[column - FIRST_WINDOW_COLUMN]));
+	if (column == IDS_COLUMN)
+		print_other_ids(client, person, cell);
+	else
+		text_add(cell,
+			client_text(client, tightest_window(client, person), members[column - FIRST_WINDOW_COLUMN]));
 }
 
 /* The arguments without those that go into the path's query. */
@@ -135,6 +155,21 @@ static bool update_person(
 	return true;
 }
 
+/* It takes both as they are given, since a name that is no id must not join anybody. */
+static bool regroup(struct client *client, const struct arguments *arguments)
+{
+	char path[CLIENT_PATH_BYTES];
+	LOCAL_TEXT(body, 8 * PERSON_NAMES_ID_BYTES);
+
+	text_append(&body, "{\"id\":", QUOTED(slice_of_string(argument(arguments, "id"))), "}");
+	text_char(&body, '\0');
+	if (body.full)
+		return client_fail(client, "--id is too long");
+	return person_path(
+		       client, arguments->operand, verb_is(arguments, "link") ? "/link" : "/part", NULL, NULL, path) &&
+	       client_ask(client, "POST", path, body.data) && client_show(client, 0);
+}
+
 static bool run_verb(struct client *client, const struct arguments *arguments)
 {
 	const struct client_filter filters[] = {{"workspace", argument(arguments, "workspace")},
@@ -150,6 +185,8 @@ static bool run_verb(struct client *client, const struct arguments *arguments)
 						     .cell = print_cell});
 	if (verb_is(arguments, "offboard"))
 		return offboard_run(client, arguments);
+	if (argument(arguments, "id"))
+		return regroup(client, arguments);
 	if (!person_id_of(client, arguments, arguments->operand, person.id) ||
 		!person_path(
 			client, person.id, "", argument(arguments, "workspace"), argument(arguments, "team"), path))
@@ -168,6 +205,8 @@ static int check_usage(const struct arguments *arguments)
 		return usage_error(arguments, "PERSON cannot be empty (expected an id or a name)");
 	if (verb_is(arguments, "update") && !tenant_options_given(&settings))
 		return usage_error(arguments, "update needs something to change (see `tollgate help people`)");
+	if ((verb_is(arguments, "link") || verb_is(arguments, "part")) && !argument(arguments, "id"))
+		return usage_error(arguments, "link and part need the other id (expected --id ID)");
 	return CLI_DONE;
 }
 
@@ -179,7 +218,7 @@ const struct command command_people = {
 		"most is spent. Without a subcommand it lists them. PERSON is an id or a name.\n"
 		"A person's own budget and limits override their team's or their workspace's default field by field. A "
 		"limit of 0, or an amount of null, is inherited again.\n"
-		"offboard covers everybody whose id or name is PERSON, and ends with a list of what still works.",
+		"offboard covers all ids of the person, and ends with a list of what still works.",
 	.examples = "tollgate people list --team search --order used\n"
 		    "tollgate people update ada@example.com --monthly-usd 300 --until 14d\n"
 		    "tollgate people offboard ada@example.com",

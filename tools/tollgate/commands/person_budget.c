@@ -17,9 +17,11 @@ static const struct {
 	{"per-request-usd", "per_request_usd", "a request"},
 };
 
-/* By enum person_source. The last is always empty. */
+enum { PHASES = PERSON_STEPS_MAX + 2 };
+
+/* By enum person_source, and then in the order in which they apply. The last source is always empty. */
 struct budget_chain {
-	struct shown_budget of[SOURCE_NONE + 1];
+	struct shown_budget of[SOURCE_NONE + 1][PHASES];
 	const char *team;
 };
 
@@ -32,10 +34,12 @@ bool person_budget_changes(const struct arguments *arguments)
 	       argument(arguments, "unbounded-reserve-usd");
 }
 
-static void read_amounts(const struct client *client, const char *member, char amounts[][SHOWN_AMOUNT_BYTES])
+static void read_phase(const struct client *client, json_ref phase, const char *member, struct shown_budget *shown)
 {
-	json_ref budget = client_find(client, 0, member);
+	json_ref budget = client_find(client, phase, member);
+	auto amounts = shown->amounts;
 
+	client_copy(client, phase, "until", shown->until, sizeof(shown->until));
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		client_copy(client, budget, amount_names[i].member, amounts[i], SHOWN_AMOUNT_BYTES);
 	for (json_ref at = client_first(client, budget, "unlimited"); at != JSON_NONE;
@@ -48,12 +52,15 @@ static void read_amounts(const struct client *client, const char *member, char a
 /* GETs a person's own budget, or else the default of a team or workspace. What does not exist has none. */
 static bool person_budget_get(struct client *client, const char *path, const char *member, struct shown_budget *budget)
 {
-	memset(budget, 0, sizeof(*budget));
+	unsigned count = 1;
+
 	if (!client_get(client, path))
 		return client->answer.status == 404;
-	read_amounts(client, member, budget->amounts);
-	read_amounts(client, "afterwards.budget", budget->afterwards);
-	client_copy(client, 0, "until", budget->until, sizeof(budget->until));
+	read_phase(client, 0, member, budget);
+	for (json_ref at = client_first(client, 0, "steps"); at != JSON_NONE && count < PHASES - 1;
+		at = json_next(client->parser, at))
+		read_phase(client, at, "budget", &budget[count++]);
+	read_phase(client, client_find(client, 0, "afterwards"), "budget", &budget[count]);
 	return true;
 }
 
@@ -64,19 +71,17 @@ static bool get_place(
 	char path[CLIENT_PATH_BYTES];
 
 	snprintf(path, sizeof(path), "/admin/%s/%s", team ? "teams" : "workspaces", team ? team : person->workspace);
-	return person_budget_get(client, path, "users.budget", &chain->of[team ? SOURCE_TEAM : SOURCE_WORKSPACE]) &&
+	return person_budget_get(client, path, "users.budget", chain->of[team ? SOURCE_TEAM : SOURCE_WORKSPACE]) &&
 	       person_path(client, person->id, "", person->workspace, team, path) &&
-	       person_budget_get(client, path, "budget", &chain->of[team ? SOURCE_OWN_IN_TEAM : SOURCE_OWN]);
+	       person_budget_get(client, path, "budget", chain->of[team ? SOURCE_OWN_IN_TEAM : SOURCE_OWN]);
 }
 
 /* Times in UTC compare as texts, and "" stands for now. */
-static struct shown_budget budget_after(struct shown_budget budget, const char *time)
+static const struct shown_budget *budget_after(const struct shown_budget *phase, const char *time)
 {
-	if (*budget.until && strcmp(budget.until, time) <= 0) {
-		memcpy(budget.amounts, budget.afterwards, sizeof(budget.amounts));
-		*budget.until = '\0';
-	}
-	return budget;
+	while (*phase->until && strcmp(phase->until, time) <= 0)
+		phase++;
+	return phase;
 }
 
 /* Whose amount holds after `time`. */
@@ -84,7 +89,7 @@ static enum person_source source_after(const struct budget_chain *chain, unsigne
 {
 	enum person_source source = SOURCE_OWN;
 
-	while (source < SOURCE_NONE && !budget_after(chain->of[source], time).amounts[amount][0])
+	while (source < SOURCE_NONE && !budget_after(chain->of[source], time)->amounts[amount][0])
 		source++;
 	return source;
 }
@@ -92,7 +97,7 @@ static enum person_source source_after(const struct budget_chain *chain, unsigne
 /* The amounts of one source that hold after `time`. */
 static struct shown_budget part_after(const struct budget_chain *chain, enum person_source source, const char *time)
 {
-	struct shown_budget part = budget_after(chain->of[source], time);
+	struct shown_budget part = *budget_after(chain->of[source], time);
 
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
 		if (source_after(chain, i, time) != source)
@@ -133,7 +138,7 @@ static const char *print_budget_after(const struct budget_chain *chain, const ch
 			source == SOURCE_OWN_IN_TEAM || source == SOURCE_TEAM ? chain->team : "", ")");
 		last = source;
 		if (*part.until && (!*end || strcmp(part.until, end) < 0))
-			end = chain->of[source].until;
+			end = budget_after(chain->of[source], time)->until;
 	}
 	if (last == SOURCE_NONE)
 		text_literal(&line, "none");
@@ -168,7 +173,7 @@ static void warn_of_surprises(const struct arguments *arguments, const struct bu
 	struct shown_budget hiding = part_after(chain, SOURCE_OWN, "");
 
 	for (unsigned i = 0; i < SHOWN_AMOUNTS; i++)
-		if (changed == SOURCE_OWN || !*chain->of[changed].amounts[i])
+		if (changed == SOURCE_OWN || !*chain->of[changed]->amounts[i])
 			*hiding.amounts[i] = '\0';
 	warn_with_amounts("their own budget of", &hiding,
 		"still applies, because it comes before one in a team. Change it without --team.");

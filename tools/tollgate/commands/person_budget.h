@@ -13,7 +13,6 @@ enum { SHOWN_AMOUNTS = 4, SHOWN_AMOUNT_BYTES = 32 };
 struct shown_budget {
 	char amounts[SHOWN_AMOUNTS][SHOWN_AMOUNT_BYTES];
 	char until[CLIENT_TIME_BYTES];
-	char afterwards[SHOWN_AMOUNTS][SHOWN_AMOUNT_BYTES];
 };
 
 bool person_budget_changes(const struct arguments *arguments);

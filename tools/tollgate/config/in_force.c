@@ -49,7 +49,7 @@ bool in_force_make(struct in_force *in_force, const struct settings *file, const
 	struct tenant_tables view = *stored;
 
 	view.of[TENANT_KEY] = view.of[TENANT_PERSONAL_KEY] = view.of[TENANT_PERSON] = view.of[TENANT_SCIM_USER] =
-		(struct trie){0};
+		view.of[TENANT_LINK] = (struct trie){0};
 	*in_force = (struct in_force){.file.settings = file};
 	if (tenancy_version_make(&in_force->version, &in_force->file, &view))
 		return true;

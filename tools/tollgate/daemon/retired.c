@@ -138,8 +138,10 @@ static unsigned rows_of(const struct keys *keys, const struct key_settings *key,
 	const uint8_t *secret_sha256, struct key_row rows[static ROWS_A_CALL])
 {
 	unsigned count = !user.size ? 1 : key->team ? 3 : 2;
-	struct person_place place = {slice_of_string(key->workspace), user, SLICE_NONE};
-	char memory[PERSON_PLACE_BYTES];
+	const struct people *people = &keys->shard->snapshot->shared->keys->people;
+	char memory[PERSON_PLACE_BYTES], id[PERSON_NAME_BYTES];
+	struct person_place place = {
+		slice_of_string(key->workspace), person_resolve(&people->ids, user, id), SLICE_NONE};
 
 	memset(rows, 0, ROWS_A_CALL * sizeof(*rows));
 	memcpy(rows->id, key->id, strlen(key->id));
@@ -151,7 +153,7 @@ static unsigned rows_of(const struct keys *keys, const struct key_settings *key,
 	if (user.size) {
 		rows[count].id[0] = SCIM_ROW_MARK;
 		memcpy(rows[count].id + 1, key->id, strlen(key->id));
-		scim_hash_person(&keys->shard->snapshot->shared->keys->people.scim, user, rows[count++].secret_sha256);
+		scim_hash_person(&people->scim, place.user, rows[count++].secret_sha256);
 	}
 	if (secret_sha256) {
 		memcpy(rows[count].id, SECRET_ROW_ID, sizeof(SECRET_ROW_ID));

@@ -58,10 +58,12 @@ Tenants:
       tagged: true
       id: offboardPerson
       summary: Disable a person, end their admin role and revoke their own keys, all or nothing
-      query: PersonPlace
+      query: { workspace?: string -- By default all of the admin's., team?: string -- Only from this team. }
       answer:
         id: string
+        ids?: [PersonId] # not for a limited admin
         workspace: string
+        workspaces: [string]
         team: string | null
         disabled: boolean
         revoked_keys: integer -- Personal keys, and virtual keys that they owned.
@@ -69,6 +71,8 @@ Tenants:
         forgotten_accounts: integer -- At MCP servers.
         still_works: [StillWorks]
         $with: Replicated
+    POST /admin/people/{id}/link: { id: linkPerson, summary: Make another person one with this one, body: { id: string }, answer: LinkedPerson }
+    POST /admin/people/{id}/part: { id: partPerson, summary: Make one of a person's ids a person of its own, body: { id: string }, answer: LinkedPerson }
     DELETE /admin/people/{id}/accounts:
       id: forgetAccounts
       summary: Forget a person's accounts at MCP servers
@@ -174,18 +178,21 @@ Tenants:
       kind: =key | =token | =webhook | =hook | =upstream | =configuration | =role | =elsewhere | =accounts | =unanswered | =given
       id: string | null -- Of the key or token, or of what has the URL.
       message: string
-    OwnSettings: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time | null -- When the budget and the limits end., afterwards?: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null }, disabled: boolean }
+    OwnSettings: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time | null -- When the first amount ends., steps?: [{ budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null, until: time }], afterwards?: { budget: PersonBudgetSettings | null, limits: PersonLimitSettings | null }, disabled: boolean }
     ChangedPerson: { id: string, object: =person, workspace: string, team: string | null, $with: [OwnSettings, Replicated] }
+    PersonId: { id: string, linked_by: =token | =scim | =admin | null -- It is null for the first. }
+    LinkedPerson: { id: string, ids: [PersonId], $with: Replicated }
     Person:
       workspace: string
-      id: string -- As receipts have it in user.
+      id: string -- Their other ids count under it.
+      ids: [PersonId]
       name: string | null
       team: string | null -- That of their last receipt.
       last_seen: time | null
       status: =active | =disabled -- In the workspace or in that team.
       blocked_by_scim?: boolean -- Their issuer has deactivated them, and only it can lift that.
       source: =own | =own_in_team | =team | =workspace | null -- The first that gives them an amount.
-      in_force: [{ field: string -- Of a budget or of limits., match?: string -- Of a model budget., value: number, source: =own | =own_in_team | =team | =workspace }]
+      in_force: [{ field: string -- Of a budget or of limits., match?: string -- Of a model budget., value: number, source: =own | =own_in_team | =team | =workspace, until?: time }]
       windows: [PersonWindow]
       $with: OwnSettings
     PersonWindow:

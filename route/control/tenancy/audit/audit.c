@@ -149,6 +149,7 @@ void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask)
 /* ---- reading it ---- */
 
 struct audit_page {
+	bool is_of_person; /* `object` may stand in a record as another id, or in another spelling */
 	struct tenancy *tenancy;
 	const struct bounds *bounds;
 	struct slice action, object, workspace; /* NULL data: any */
@@ -226,12 +227,27 @@ static bool is_wanted(const struct audit_page *page, struct slice wanted, struct
 	return !wanted.data || slice_equal(wanted, chat_member_text(page->tenancy->json, 0, member));
 }
 
+/* A record is about a person if it names any of their ids: as its object, as an owner, or as a SCIM user's name. */
+static bool is_of_wanted_person(const struct audit_page *page)
+{
+	static const char *const members[] = {"user", "person", "user_name", "external_id"};
+	const struct person_ids *ids = &page->tenancy->config->tenants->people.ids;
+	const struct json_parser *json = page->tenancy->json;
+	const json_ref sides[] = {json_member(json, 0, SLICE("before")), json_member(json, 0, SLICE("after"))};
+
+	for (size_t i = 0; i < countof(sides) * countof(members); i++)
+		if (person_is_same(ids, page->object, chat_member_text(json, sides[i % 2], slice_of_string(members[i / 2]))))
+			return true;
+	return slice_starts_with(chat_member_text(json, 0, SLICE("action")), SLICE("person")) &&
+	       person_is_same(ids, page->object, chat_member_text(json, 0, SLICE("object")));
+}
+
 /* People know a key, a token or a connection by its name. */
 static bool is_of_wanted_object(const struct audit_page *page)
 {
 	const struct json_parser *json = page->tenancy->json;
 
-	return is_wanted(page, page->object, SLICE("object")) ||
+	return is_wanted(page, page->object, SLICE("object")) || (page->object.size && is_of_wanted_person(page)) ||
 	       (page->object.size &&
 		       (slice_equal(page->object,
 				chat_member_text(json, json_member(json, 0, SLICE("before")), SLICE("name"))) ||
@@ -323,7 +339,7 @@ static bool is_within_bounds(const struct audit_page *page)
 /* Most rows need no parsing: one without escapes has each of its strings as it is. */
 static bool may_be_wanted(const struct audit_page *page, struct slice row)
 {
-	const struct slice wanted[] = {page->object, page->action, page->workspace};
+	const struct slice wanted[] = {page->is_of_person ? SLICE_NONE : page->object, page->action, page->workspace};
 
 	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
 		if (wanted[i].size && !slice_contains(row, wanted[i]))
@@ -448,10 +464,13 @@ void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
 	const size_t capacity = (size_t)2 * (PIECE_BYTES + AUDIT_BYTES_MAX); /* CSV doubles the quotes */
 	struct audit_page page = {.tenancy = tenancy, .bounds = ask->actor.bounds, .progress = &ask->audit};
+	struct person_id_list ids;
 
 	ask->code = SLICE_NONE;
 	if (!read_query(ask, &page))
 		return;
+	person_list_ids(&tenancy->config->tenants->people.ids, page.object, &ids);
+	page.is_of_person = ids.count > 1 || person_is_address(page.object);
 	if (!page.limit && !page.csv)
 		page.limit = AUDIT_LIST_DEFAULT;
 	ask->answer = malloc(capacity);
@@ -513,7 +532,7 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 
 static void on_pruned(struct records_write *write)
 {
-	struct tenancy *tenancy = container_of(write, struct tenancy, prune_write);
+	struct tenancy *tenancy = container_of(write, struct tenancy, pruned.write);
 	bool more = tenancy->pruned.count == PRUNED_A_WRITE && write->result == 0;
 
 	tenancy->sweep.audit_records += write->result == 0 ? tenancy->pruned.count : 0;
@@ -537,9 +556,9 @@ void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy
 		return;
 	}
 	tenancy->after_pruning = done;
-	tenancy->prune_write = (struct records_write){.shard = &tenancy->shard,
+	tenancy->pruned.write = (struct records_write){.shard = &tenancy->shard,
 		.done = on_pruned,
 		.records = tenancy->pruned.records,
 		.count = tenancy->pruned.count};
-	records_write_start(tenancy->store, &tenancy->prune_write);
+	records_write_start(tenancy->store, &tenancy->pruned.write);
 }

@@ -11,7 +11,8 @@ enum { LINE_BYTES = 8192, ACTOR_BYTES = 1024 };
 struct reading {
 	struct json_parser *json;
 	struct trie *trail;
-	struct slice actor; /* how the person's records begin their member `actor` */
+	const struct person_ids *ids;
+	struct slice person;
 	bool has_role, failed;
 };
 
@@ -72,22 +73,36 @@ static void add_change(struct reading *reading)
 	add_urls(reading, kind, object);
 }
 
+/* Whether the record may be the person's. An id with an escape is judged once it is parsed. */
+static bool may_be_theirs(const struct reading *reading, struct slice row)
+{
+	const struct slice lead = SLICE("\"actor\":{\"kind\":\"person\",\"id\":\"");
+	const char *found = memmem(row.data, row.size < ACTOR_BYTES ? row.size : ACTOR_BYTES, lead.data, lead.size);
+	struct slice rest = found ? slice_after(row, (size_t)(found - row.data) + lead.size) : SLICE("");
+	const struct slice id = slice_cut(&rest, '"');
+
+	return found && (slice_contains(id, SLICE("\\")) || person_is_same(reading->ids, id, reading->person));
+}
+
 /* Most records are other admins', and those are not parsed. */
 static bool read_record(void *context, struct slice id, struct slice row)
 {
 	struct reading *reading = context;
 	char *copy;
 
-	if (!slice_contains(slice_of(row.data, row.size < ACTOR_BYTES ? row.size : ACTOR_BYTES), reading->actor))
+	if (!may_be_theirs(reading, row))
 		return true;
 	copy = json_config_pad(row);
 	reading->failed |= !copy || json_try_parse(reading->json, slice_of(copy, row.size)) < 0;
 	if (!reading->failed) {
 		json_ref actor = json_member(reading->json, 0, SLICE("actor"));
+		const bool is_theirs = person_is_same(
+			reading->ids, chat_member_text(reading->json, actor, SLICE("id")), reading->person);
 
-		if (!reading->has_role && chat_member_text(reading->json, actor, SLICE("role")).size)
+		if (is_theirs && !reading->has_role && chat_member_text(reading->json, actor, SLICE("role")).size)
 			add_role(reading, id, actor);
-		add_change(reading);
+		if (is_theirs)
+			add_change(reading);
 	}
 	free(copy);
 	return !reading->failed;
@@ -95,14 +110,11 @@ static bool read_record(void *context, struct slice id, struct slice row)
 
 bool trail_read(struct tenancy *tenancy, struct tenancy_ask *ask, struct trie *trail)
 {
-	struct reading reading = {.json = tenancy->json, .trail = trail};
-	LOCAL_TEXT(actor, ACTOR_BYTES);
+	struct reading reading = {tenancy->json, trail, &tenancy->config->tenants->people.ids, .person = ask->id};
 
-	text_append(&actor, "\"actor\":{\"kind\":\"person\",\"id\":", QUOTED(ask->id));
-	reading.actor = text_slice(&actor);
 	for (struct slice rest = ask->trail; rest.size;)
 		reading.failed |= !trie_put(trail, slice_cut(&rest, '\n'), NULL, NULL);
-	if (!actor.full && records_read(tenancy->store, RECORDS_AUDIT, SLICE_NONE, true, read_record, &reading) < 0)
+	if (records_read(tenancy->store, RECORDS_AUDIT, SLICE_NONE, true, read_record, &reading) < 0)
 		reading.failed = true;
 	return !reading.failed ||
 	       tenancy_refuse(ask, 503, SLICE("store_failed"), NULL,

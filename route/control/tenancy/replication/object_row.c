@@ -46,6 +46,7 @@ const struct object_shape object_shapes[OBJECT_KINDS] = {
 		ID_BYTES(personal_key_settings)},
 	[OBJECT_PERSON] = {"person", RECORDS_PEOPLE, TENANT_PERSON, ID_BYTES(person_settings)},
 	[OBJECT_SCIM_USER] = {"scim_user", RECORDS_SCIM_USERS, TENANT_SCIM_USER, ID_BYTES(scim_user_settings)},
+	[OBJECT_LINK] = {"person_id", RECORDS_LINKS, TENANT_LINK, ID_BYTES(person_link)},
 };
 
 static bool make_name(char name[static OBJECT_NAME_BYTES], unsigned kind, struct slice id)

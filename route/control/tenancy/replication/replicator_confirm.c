@@ -50,8 +50,8 @@ static void on_change(struct letter *message)
 	if (trie_find(&replicator->unreadable, slice_of_string(replication->name)))
 		replicator_note_arrival(
 			replicator, slice_of_string(replication->name)); /* the change may have repaired it */
-	replication->deadline_ns = replicator_now_ns(replicator) + CONFIRMATION_WAIT_NS;
-	list_append(&replicator->confirming, &ask->link);
+	replication->deadline_ns = ask->holds_up_call ? 0 : replicator_now_ns(replicator) + CONFIRMATION_WAIT_NS;
+	(ask->holds_up_call ? list_prepend : list_append)(&replicator->confirming, &ask->link);
 	replicator_answer_confirmed(replicator);
 }
 

@@ -70,9 +70,20 @@ static enum standing standing_of(const struct scim_index *index, struct slice pe
 	return now ? now : standing_in(index, LIST_OF_EARLIER_HOLDERS, person);
 }
 
+bool scim_knows_id(const struct scim_index *index, struct slice id)
+{
+	return standing_of(index, id) != STANDING_UNKNOWN;
+}
+
 bool scim_knows(const struct scim_index *index, struct slice person)
 {
-	return standing_of(index, person) != STANDING_UNKNOWN;
+	struct person_id_list ids;
+
+	person_list_ids(&index->tenants->people.ids, person, &ids);
+	for (unsigned i = 0; i < ids.count; i++)
+		if (scim_knows_id(index, slice_of_string(ids.of[i].name)))
+			return true;
+	return false;
 }
 
 bool scim_changes_hands(const struct scim_index *index, struct slice person, const struct scim_user_settings *taker)
@@ -88,14 +99,30 @@ bool scim_changes_hands(const struct scim_index *index, struct slice person, con
 	return entry && !standing_in(index, LIST_OF_HOLDERS, person);
 }
 
-const struct issuer_settings *scim_blocker(const struct scim_index *index, struct slice person)
+/* Also tells whether one of the blocked person's ids is an address. */
+static const struct issuer_settings *find_blocker(
+	const struct scim_index *index, struct slice person, bool *has_address)
 {
-	LOCAL_TEXT(key, PERSON_NAME_BYTES);
+	const struct issuer_settings *issuer = NULL;
+	struct person_id_list ids;
 
 	if (!index->blocked.count)
 		return NULL;
-	print_person(index, person, &key);
-	return key.full ? NULL : trie_get(&index->blocked, text_slice(&key));
+	person_list_ids(&index->tenants->people.ids, person, &ids);
+	for (unsigned i = 0; !issuer && i < ids.count; i++) {
+		LOCAL_TEXT(key, PERSON_NAME_BYTES);
+
+		print_person(index, slice_of_string(ids.of[i].name), &key);
+		issuer = key.full ? NULL : trie_get(&index->blocked, text_slice(&key));
+	}
+	for (unsigned i = 0; issuer && i < ids.count; i++)
+		*has_address |= person_is_address(slice_of_string(ids.of[i].name));
+	return issuer;
+}
+
+const struct issuer_settings *scim_blocker(const struct scim_index *index, struct slice person)
+{
+	return find_blocker(index, person, &(bool){false});
 }
 
 bool scim_is_same_person(const struct scim_index *index, const char *a, const char *b)
@@ -129,8 +156,12 @@ static bool bounds_reach_into(
 	return strings_contain(&bounds->workspaces, workspace);
 }
 
-/* Nearly every issuer makes admins of the whole gateway, so that counts only where no rule says where people call. */
-static bool reaches(const struct tenant_index *tenants, const struct issuer_settings *issuer, const char *workspace)
+/*
+ * An issuer that makes admins of the whole gateway reaches every workspace. But a name such as "admin" may be another
+ * person's there, so that counts only for somebody with an address, or if no rule says where people call.
+ */
+static bool reaches(const struct tenant_index *tenants, const struct issuer_settings *issuer, const char *workspace,
+	bool has_address)
 {
 	for (unsigned i = 0; i < issuer->key_count; i++)
 		if (key_rule_reaches(tenants, &issuer->keys[i], workspace))
@@ -139,7 +170,7 @@ static bool reaches(const struct tenant_index *tenants, const struct issuer_sett
 		const struct admin_bounds *bounds = &issuer->roles[i].bounds;
 
 		if (admin_bounds_ids(bounds)->count ? bounds_reach_into(tenants, bounds, workspace)
-						    : !issuer->key_count)
+						    : has_address || !issuer->key_count)
 			return true;
 	}
 	return false;
@@ -147,9 +178,10 @@ static bool reaches(const struct tenant_index *tenants, const struct issuer_sett
 
 bool scim_blocks_in(const struct scim_index *index, struct slice person, const char *workspace)
 {
-	const struct issuer_settings *issuer = scim_blocker(index, person);
+	bool has_address = false;
+	const struct issuer_settings *issuer = find_blocker(index, person, &has_address);
 
-	return issuer && reaches(index->tenants, issuer, workspace);
+	return issuer && reaches(index->tenants, issuer, workspace, has_address);
 }
 
 void scim_hash_person(const struct scim_index *index, struct slice person, uint8_t sha256[static 32])
@@ -164,7 +196,7 @@ bool scim_blocks_hash_in(const struct scim_index *index, const uint8_t sha256[st
 {
 	const struct issuer_settings *issuer = trie_get(&index->blocked_by_hash, secret_hash_slice(sha256));
 
-	return issuer && reaches(index->tenants, issuer, workspace);
+	return issuer && reaches(index->tenants, issuer, workspace, false);
 }
 
 /* ---- users ---- */

@@ -24,7 +24,7 @@ struct scim_index {
 	uint32_t user_counts[ISSUERS_MAX];  /* without the deleted */
 };
 
-/* Returns the issuer that has deactivated or deleted this person, or NULL. */
+/* Returns the issuer that has deactivated or deleted this person under any of their ids, or NULL. */
 const struct issuer_settings *scim_blocker(const struct scim_index *index, struct slice person);
 /* Whether they are blocked, and their issuer's rules reach this workspace. */
 bool scim_blocks_in(const struct scim_index *index, struct slice person, const char *workspace);
@@ -32,6 +32,7 @@ bool scim_blocks_in(const struct scim_index *index, struct slice person, const c
 void scim_hash_person(const struct scim_index *index, struct slice person, uint8_t sha256[static 32]);
 bool scim_blocks_hash_in(const struct scim_index *index, const uint8_t sha256[static 32], const char *workspace);
 bool scim_knows(const struct scim_index *index, struct slice person); /* Some user stands for them. */
+bool scim_knows_id(const struct scim_index *index, struct slice id);  /* likewise, without their other ids */
 /* Whether nobody has this person's name now, and another than `taker` had it. */
 bool scim_changes_hands(const struct scim_index *index, struct slice person, const struct scim_user_settings *taker);
 bool scim_is_same_person(const struct scim_index *index, const char *a, const char *b);

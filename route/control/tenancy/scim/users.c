@@ -364,12 +364,13 @@ static bool read_user(struct scim_work *w, struct scim_user_settings *user)
 
 static bool offboard(struct scim_work *w, const struct scim_user_settings *before, struct scim_user_settings *user)
 {
-	struct scim_index next = scim_index_share(w->index);
-	bool good = (!before || scim_index_link(&next, before, false)) && scim_index_link(&next, user, true);
+	struct tenant_index *next = tenant_index_share(draft_index(w->draft));
+	struct scim_index *users = next ? &next->people.scim : NULL;
+	bool good = next && (!before || scim_index_link(users, before, false)) && scim_index_link(users, user, true);
 
-	good = good ? draft_offboard_scim_user(w->draft, &next, user, &w->ask->offboarded)
+	good = good ? draft_offboard_scim_user(w->draft, users, user, &w->ask->offboarded)
 		    : draft_refuse_memory(w->draft);
-	scim_index_fini(&next);
+	tenant_index_free(next);
 	return good;
 }
 
@@ -420,13 +421,9 @@ static bool change(struct scim_work *w, const struct scim_user_settings *before)
 		make_id(w, &user);
 	memcpy(w->ask->made_id, user.id, sizeof(user.id));
 	d->in_stages = true;
-	if (offboard(w, before, &user) && stage_user(w, before, &user) &&
-		tenancy_print_answer(d->tenancy, d->ask, before ? 200 : 201, print_users, w)) {
-		tenancy_begin_stages(d->tenancy, d->ask);
-		return true;
-	}
-	tenancy_undo_stages(d->tenancy, d->ask);
-	return false;
+	return draft_end_stages(d,
+		draft_link_scim_user(d, before, &user) && offboard(w, before, &user) && stage_user(w, before, &user) &&
+			tenancy_print_answer(d->tenancy, d->ask, before ? 200 : 201, print_users, w));
 }
 
 /* A reload may have replaced the token while the request was under way. */

@@ -193,7 +193,8 @@ export function PersonalKeys({ workspace, team, search }: Record<"workspace" | "
 }
 
 /** The keys that offboarding revokes, since an application may depend on one. */
-export function KeysToRevoke({ workspace, id, team }: Who) {
+export function KeysToRevoke({ id, team, ...who }: Who) {
+  const workspace = team ? who.workspace : undefined;
   const [owned, own] = [useList<Key>(ownedKeysPath(workspace, id), Infinity), usePersonalKeys(workspace, id)];
   const names = [...owned.rows.filter(({ status }) => status !== "revoked"), ...own.rows]
     .filter((key) => !team || key.team === team)

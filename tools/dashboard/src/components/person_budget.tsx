@@ -9,9 +9,9 @@ import {
   type Profile,
   type Who,
   amountOf,
-  changePath,
   mayChangePerson,
   nameOfPerson,
+  personPath,
   sourceOf,
   useProfile,
 } from "../lib/people";
@@ -75,12 +75,14 @@ function raised({ window, match }: Limit, amount: unknown, own?: OwnSettings): J
 function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProps) {
   const { window, match } = limit;
   const name = nameOfPerson(person);
-  const replaced = boundTo() === "team" ? person.inTeam : person.own;
   const row = person.windows.find((each) => each.window === window && each.match === (match ?? null));
-  const amount = amountOf(person, window, match)?.value;
-  const lasting = !!(replaced?.budget ?? replaced?.limits) && !replaced.until;
+  const { value: amount, source, until: end } = amountOf(person, window, match) ?? {};
+  // An amount of their own would replace those of their other teams too, which may be higher or absent.
+  const team = source === "own" ? null : person.team;
+  const replaced = team ? person.inTeam : person.own;
+  const lasting = !end && (source === "own" || source === "own_in_team");
   const ends = new Map<string, string>();
-  if (replaced?.until) ends.set(replaced.until, `Until ${zonedMinute(replaced.until)}, as now`);
+  if (end) ends.set(end, `Until ${zonedMinute(end)}, as now`);
   if (row) ends.set(row.resets_at, `Until the window ends (${endOf(row)})`);
   const choices: Choice[] = [...ends, [FOR_GOOD, "For good"]];
   const hint = "After the end, their earlier budget applies again.";
@@ -92,7 +94,7 @@ function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProp
   async function save({ amount: wanted, until }: JsonObject) {
     if (refuses) checkLifts(wanted as Nusd, amount ?? 0n, row && isCounted(row) ? row.spent_usd : 0n, needed);
     const patch = { budget: raised(limit, wanted, replaced), until: until === FOR_GOOD ? null : until };
-    await update(`Saved the budget of ${name}`, changePath(person), replaced, patch);
+    await update(`Saved the budget of ${name}`, personPath(person, team), replaced, patch);
     onDone();
   }
 
@@ -101,8 +103,7 @@ function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProp
       <div>
         <p>
           This changes the budget of <b>{name}</b> alone{match && ` for the models ${match}`}, for the keys of{" "}
-          {boundTo() === "team" ? `the team ${tenants.teamName(person.team ?? "")}` : "all teams"}. The limit is{" "}
-          <Money of={amount} />
+          {team ? `the team ${tenants.teamName(team)}` : "all teams"}. The limit is <Money of={amount} />
           {row && isCounted(row) && (
             <>
               , of which <Money of={row.spent_usd} /> is spent
@@ -119,7 +120,7 @@ function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProp
       </div>
       <Form
         fields={fields}
-        object={{ amount, until: lasting ? FOR_GOOD : (replaced?.until ?? row?.resets_at ?? FOR_GOOD) }}
+        object={{ amount, until: lasting ? FOR_GOOD : (end ?? row?.resets_at ?? FOR_GOOD) }}
         submit="Save"
         onCancel={onDone}
         onSubmit={save}
@@ -154,7 +155,7 @@ export function RaisePerson({ primary, ...props }: RaiseProps & { primary?: bool
     <Opener
       label="Raise"
       primary={primary}
-      title={`Raise the ${kindOfBudget(limit.window)} of ${nameOfPerson(person)}`}
+      title={`Raise the ${kindOfBudget(limit.window)} of ${nameOfPerson(person)}${limit.match ? ` for ${limit.match}` : ""}`}
     >
       {(close) => <RaiseDialog {...props} onDone={close} />}
     </Opener>
@@ -165,9 +166,7 @@ export function PersonBudget({ person, tenants, refusal }: { person: Profile; te
   const { windows } = person;
   const counted = windows.filter(isCounted);
   function source(row: Window) {
-    const until = { own: person.own, own_in_team: person.inTeam }[
-      String(amountOf(person, row.window, row.match)?.source)
-    ]?.until;
+    const until = amountOf(person, row.window, row.match)?.until;
     return `${sourceOf(person, row, tenants)}${until ? `, until ${zonedMinute(until)}` : ""}`;
   }
   const locked = windows.find((row) => isSetForAllTeams(person, row));

@@ -28,8 +28,9 @@ type Source = "own" | "own_in_team" | "team" | "workspace";
 export interface Person extends Who, OwnSettings {
   status: "active" | "disabled"; // wherever that was set
   blocked_by_scim?: true;
+  ids: { id: string; linked_by: "token" | "scim" | "admin" | null }[]; // the others count under the first
   last_seen: string | null;
-  in_force: { field: string; match?: string; value: Nusd | number; source: Source }[];
+  in_force: { field: string; match?: string; value: Nusd | number; source: Source; until?: string }[];
   windows: Window[];
 }
 
@@ -56,6 +57,7 @@ export const nameOfPerson = ({ name, id }: Who) => name ?? id;
 export const newcomer = (who: Who): Person => ({
   ...who,
   status: "active",
+  ids: [],
   ...{ budget: null, limits: null, until: null, disabled: false, last_seen: null, in_force: [], windows: [] },
 });
 
@@ -64,8 +66,6 @@ export const personPath = ({ workspace, id }: Who, team?: string | null, below =
 
 /** A team's admin changes a person only in that team. */
 const teamInCharge = (who: Who) => (boundTo() === "team" ? who.team : null);
-
-export const changePath = (who: Who) => personPath(who, teamInCharge(who));
 
 export const mayChangePerson = ({ team }: Who) => may("PATCH /admin/people/{id}") && (boundTo() !== "team" || !!team);
 
@@ -107,7 +107,7 @@ export function useOtherIds(who: Who) {
 /** The amount that applies in a window, or to one request, and whose setting it is. */
 export const amountOf = ({ in_force }: Person, window: string, match?: string | null) =>
   in_force.find((each) => each.field === `${window}_usd` && each.match === (match ?? undefined)) as
-    { value: Nusd; source: Source } | undefined;
+    { value: Nusd; source: Source; until?: string } | undefined;
 
 /** Whose amount applies: "Default of the team Search". */
 export function sourceOf(person: Person, { window, match }: Pick<Window, "window" | "match">, tenants: Lookup) {
@@ -133,9 +133,17 @@ export const tightest = ({ windows }: Person) =>
 export const personalKeysPath = (workspace?: string, user?: string) =>
   withQuery("/admin/personal-keys?limit=1000", { workspace, user });
 
-export const ownedKeysPath = (workspace: string, user: string) =>
+export const ownedKeysPath = (workspace: string | undefined, user: string) =>
   withQuery("/admin/keys?limit=1000", { workspace, user });
 
 /** What still works afterwards, such as the shared keys that they made, is among the answer's warnings. */
-export const offboard = (who: Who) =>
-  change(`Offboarded ${nameOfPerson(who)}`, "POST", personPath(who, teamInCharge(who), "/offboard"));
+export function offboard(who: Who) {
+  const team = teamInCharge(who);
+  const path = team ? personPath(who, team, "/offboard") : pathInAllWorkspaces(who, "offboard");
+  return change(`Offboarded ${nameOfPerson(who)}`, "POST", path);
+}
+
+const pathInAllWorkspaces = ({ id }: Who, verb: string) => `/admin/people/${encodeURIComponent(id)}/${verb}`;
+
+export const regroup = (who: Who, verb: "link" | "part", id: string) =>
+  change(`${verb === "link" ? "Linked" : "Parted"} ${id}`, "POST", pathInAllWorkspaces(who, verb), { id });

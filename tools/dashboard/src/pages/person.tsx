@@ -1,10 +1,11 @@
 // The page of one person or end user: their spend, budget, settings and own keys.
 import { FormOpener } from "../components/actions";
-import { Failure, Notice, Page } from "../components/layout";
+import { Card, Failure, Notice, Page } from "../components/layout";
 import { Missing } from "../components/objects";
 import { KeysOfPerson, KeysToRevoke, OwnedKeys } from "../components/people";
 import { PersonBudget } from "../components/person_budget";
 import { Banner, LastRefusal, RefusalBanner } from "../components/refusal";
+import { Table, actionsColumn } from "../components/table";
 import { Clients, CoveringBudgets, SettingsCard, SpentByKey, Usage, useNewest } from "../components/usage";
 import { change } from "../lib/api";
 import { covering, useBudgets } from "../lib/budgets";
@@ -20,11 +21,13 @@ import {
   offboard,
   ownedKeysPath,
   personPath,
+  regroup,
   useOtherIds,
   useProfile,
 } from "../lib/people";
 import { useRefusals } from "../lib/refusals";
 import { param } from "../lib/router";
+import { may } from "../lib/session";
 import { PERSON_FIELDS } from "../lib/tenant_fields";
 import { type Tenants, boundTo, personUrl, soleTeam, teamUrl, useTenants } from "../lib/tenants";
 import { update } from "../lib/writes";
@@ -35,6 +38,54 @@ const otherId = ({ workspace, id, team, disabled }: Person) => (
     is {disabled ? "disabled" : "enabled"}. A change here does not apply to it.
   </Notice>
 );
+
+const LINKED_BY = { token: "Their token", scim: "Your identity provider", admin: "An admin" };
+
+function Ids({ person }: { person: Profile }) {
+  const name = nameOfPerson(person);
+  const mayLink = may("POST /admin/people/{id}/link");
+  const link = (
+    <FormOpener
+      label="Link an id"
+      title={`Link an id to ${name}`}
+      fields={[{ path: "id", label: "Id or address", kind: "text", required: true }]}
+      object={{}}
+      submit="Link"
+      onSubmit={({ id }) => regroup(person, "link", String(id))}
+    >
+      The two become one person in all workspaces. Their spend adds up, a block wins, and the lower limit holds.
+    </FormOpener>
+  );
+  const part = (id: string) => (
+    <FormOpener
+      label="Part"
+      title={`Part ${id} from ${name}?`}
+      submit="Part"
+      onSubmit={() => regroup(person, "part", id)}
+    >
+      It becomes a person of its own, with the keys that it owns. No token links it again.
+    </FormOpener>
+  );
+  return (
+    <Card
+      title="Their ids"
+      about="All of them share one budget, and are offboarded together."
+      actions={mayLink && link}
+    >
+      <Table<Person["ids"][number]>
+        label="Their ids"
+        rows={person.ids}
+        rowKey={({ id }) => id}
+        empty="The gateway does not know this id."
+        columns={[
+          { title: "Id", cell: ({ id }) => id },
+          { title: "Linked by", cell: ({ linked_by }) => linked_by && LINKED_BY[linked_by] },
+          mayLink && person.ids.length > 1 && actionsColumn(({ id, linked_by }) => linked_by && part(id)),
+        ]}
+      />
+    </Card>
+  );
+}
 
 function Offboard({ person, others, tenants }: { person: Profile; others?: Person[]; tenants: Tenants }) {
   return (
@@ -48,7 +99,7 @@ function Offboard({ person, others, tenants }: { person: Profile; others?: Perso
       {boundTo() === "team"
         ? `This disables them in the team ${tenants.teamName(person.team ?? "")}, and revokes their keys of that team. ` +
           "If they leave the company, an admin of the workspace has to offboard them too."
-        : "This disables them, ends their admin role, revokes their keys, and forgets their accounts at MCP servers."}{" "}
+        : "This disables them under all their ids and in all your workspaces, ends their admin role, revokes their keys, and forgets their accounts at MCP servers."}{" "}
       Their calls in flight end, and their receipts stay. What still works is listed afterwards.
       <KeysToRevoke {...person} team={boundTo() === "team" ? person.team : null} />
       {others?.map(otherId)}
@@ -154,6 +205,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
         <KeysOfPerson workspace={workspace} user={id} />
       </div>
       <Clients subject={subject} />
+      <Ids person={person} />
       {own && <Own person={person} of={own} tenants={tenants} />}
       {team && inTeam && <Own person={person} of={inTeam} team={team} tenants={tenants} />}
     </Page>

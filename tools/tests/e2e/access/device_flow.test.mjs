@@ -207,6 +207,17 @@ const alone = {
     assert.equal((await keysOf(world, token)).length, 1);
   },
 
+  async "a sign-in spares the key that is in use"(world) {
+    const token = await signIn(world, "ivy"),
+      secrets = [await login(world.nodes, token)];
+    await must(use(world, secrets[0]));
+    for (let i = 0; i < 3; i++) secrets.push(await login(world.nodes, token));
+    assert.deepEqual(
+      await Promise.all(secrets.map(async (key) => (await use(world, key)).status)),
+      [200, 401, 200, 200],
+    );
+  },
+
   async "it is off without personal keys"(world) {
     await world.configure({}, { keys: [{ ...keyRule("web"), personal_keys: 0 }] });
     for (const name of ["oauth-authorization-server", "opencode"])

@@ -177,16 +177,14 @@ const commands = {
     assert.equal(outcome(await use(world, key)), "403 user_disabled");
   },
 
-  async "each command that takes a person names their other id"(world) {
+  async "a command covers all ids of a person, or names the other one"(world) {
     await served(world, await signIn(world, "cy", "search"));
     await served(world, KEY, { "x-user": "cy@example.com" });
-    for (const line of [
-      "people show",
-      "people update --monthly-usd 9",
-      "spend --user",
-      "receipts --user",
-      "budgets reset --window monthly --user",
-    ])
+    for (const line of ["people show", "people update --monthly-usd 9", "budgets reset --window monthly --user"]) {
+      const { stdout, stderr } = await tollgate(world, `${line} cy@example.com`);
+      assert.deepEqual([stdout.includes("id-cy"), stderr], [true, ""], line);
+    }
+    for (const line of ["spend --user", "receipts --user"])
       for (const [given, other] of [
         ["cy@example.com", "id-cy"],
         ["id-cy", "cy@example.com"],
@@ -310,10 +308,8 @@ const leaving = {
     );
     await must(admin(world, "DELETE", `/admin/keys/${revoked.id}`));
     await served(world, ...ways.at(-1));
-    const asked = await attempt(world, "people offboard hal@example.com");
-    assert.deepEqual([asked.code, asked.stdout.match(/^Found \S+/gm)], [1, ["Found Hal@example.com", "Found id-hal"]]);
     for (const way of ways) await served(world, ...way);
-    const { stdout } = await tollgate(world, "people offboard hal@example.com --yes");
+    const { stdout } = await tollgate(world, "people offboard hal@example.com");
     assert.deepEqual(stdout.match(/vk_\w+/g), [kept.id]);
     assert.deepEqual(
       await Promise.all(ways.map(async (way) => (await use(world, ...way)).status)),
@@ -322,15 +318,17 @@ const leaving = {
     await served(world, colleague);
     const again = await tollgate(world, "people offboard id-hal --json");
     assert.partialDeepStrictEqual(JSON.parse(again.stdout), { id: "id-hal", disabled: true, revoked_keys: 0 });
-    assert.match(again.stderr, /still works:\n- The id Hal@example\.com/);
+    assert.doesNotMatch(again.stderr, /The id /);
     assert.equal((await attempt(world, "people offboard hal")).code, 1);
   },
 
-  async "offboard says that an address still works which no application has sent yet"(world) {
-    await keyOf(world, await signIn(world, "kim", "search"));
+  async "offboard asks before it covers namesakes, and says that an unverified address still works"(world) {
+    const unverified = { email: "kim@example.com", email_verified: false, groups: ["search"] };
+    await keyOf(world, await world.issuer.token({ sub: "id-kim", ...unverified }));
     const advice = /still works:[^]*names them "kim@example\.com"/;
     assert.match((await tollgate(world, "people offboard kim@example.com")).stdout, advice);
     await served(world, KEY, { "x-user": "kim@example.com" });
+    assert.match((await attempt(world, "people offboard kim@example.com")).stderr, /2 people match/);
     assert.doesNotMatch((await tollgate(world, "people offboard kim@example.com --yes")).stdout, advice);
   },
 

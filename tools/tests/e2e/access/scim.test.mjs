@@ -212,7 +212,7 @@ const tests = {
     const uses = () => Promise.all([DECLARED, ...keys.map(({ secret }) => secret)].map((key) => use(world, key)));
     const OFF = "401 disabled_api_key";
     for (let i = 0; i < 2; i++) await setActive(world, user, false);
-    assert.deepEqual(await uses(), [OFF, OFF, OFF, OFF, "200"]);
+    assert.deepEqual(await uses(), [OFF, OFF, OFF, OFF, OFF]);
     assert.equal((await must(admin(world, "GET", `/admin/people/${name}`))).status, "disabled");
     await must(admin(world, "PATCH", `/admin/keys/${keys[2].id}`, { disabled: true }));
     await world.restart();
@@ -283,7 +283,7 @@ const tests = {
       ["GET", "Users?filter=title+eq+%22a%22", undefined, 400, "invalidFilter"],
       ["GET", "Users?filter=userName+eq+%22a%22+or+userName+eq+%22b%22", undefined, 400, "invalidFilter"],
       ["GET", "Users?count=many", undefined, 400, "invalidValue"],
-      ["GET", "Groups", undefined, 404],
+      ["GET", "Groups/1", undefined, 404],
       ["POST", "Schemas", {}, 405],
     ]) {
       const { json } = await scim(world, method, target, body);

@@ -40,6 +40,16 @@ const tests = {
     assert.deepEqual((await must(ask(world, token, "GET", "/v1/me/keys"))).data, []);
   },
 
+  async "somebody who is disabled in their first team still makes keys for the second"(world) {
+    const token = await signIn(world, "bea", ["web", "mobile"]);
+    await must(admin(world, "PATCH", "/admin/people/bea?team=web", { disabled: true }));
+    assert.deepEqual(await choices(world, token), ["mobile"]);
+    assert.equal(await payer(world, (await must(create(world, token))).secret), "mobile");
+    assert.equal(outcome(await use(world, token)), "403 user_disabled");
+    await must(admin(world, "PATCH", "/admin/people/bea?team=mobile", { disabled: true }));
+    assert.equal(outcome(await create(world, token)), "403 user_disabled");
+  },
+
   async "offboarding also stops the token of somebody whose only key is of another workspace"(world) {
     const token = await signIn(world, "leaver", ["web", "lab"]),
       { secret } = await must(create(world, token, "lab"));
@@ -68,7 +78,9 @@ const tests = {
       admin(world, "POST", "/admin/tokens", { name: "t", role: "admin", workspaces: ["default"] }),
     );
     const named = async (key) =>
-      (await must(ask(world, key, "POST", "/admin/people/fay/offboard", {}))).still_works.filter((each) => each.id);
+      (await must(ask(world, key, "POST", "/admin/people/fay/offboard?workspace=default", {}))).still_works.filter(
+        (each) => each.id,
+      );
     assert.deepEqual(await named(limited.secret), []);
     const left = await named(MASTER_KEY);
     assert.deepEqual([left.map((each) => each.id), await payer(world, secret)], [[id], "lab"]);

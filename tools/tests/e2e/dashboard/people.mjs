@@ -136,6 +136,22 @@ export const people = {
     assert.deepEqual(budget.models.map(({ match }) => match).sort(), ["north/*", "south/*"]);
   },
 
+  async "an admin raises a team's model budget for a person in that team alone"(tab, world) {
+    await firmOf(world);
+    await admin(world, "PATCH", "teams/billing", {
+      users: { budget: { models: [{ match: "north/*", monthly_usd: 0 }] } },
+    });
+    const oli = await tokenOf(world, "Oli", "billing");
+    assert.deepEqual(await statuses(world, oli), [402]);
+    await tab.open("person?workspace=firm&user=id%2FOli");
+    await tab.click("Raise", tab.card("Their budget").getByRole("row").filter({ hasText: "north/*" }));
+    await tab.submit({ "New limit (USD)": "1" }, "Save");
+    assert.deepEqual(await statuses(world, oli), [200]);
+    const { in_force } = await admin(world, "GET", "people/id%2FOli?team=ranking");
+    assert.ok(!in_force.some(({ match }) => match), "the other team has got no limit");
+    await admin(world, "PATCH", "teams/billing", { users: { budget: { models: null } } });
+  },
+
   async "a team gets a default and models, a person their own budget, and the statement a row for them"(tab, world) {
     await firmOf(world);
     const ida = await tokenOf(world, "Ida", "billing");
@@ -227,6 +243,13 @@ export const people = {
     assert.deepEqual(await others().allTextContents(), ["twice@example.com"]);
     await tab.inspect("person-two-ids");
     await tab.click("Cancel");
+    const ids = async () => (await tab.table("Their ids")).map(({ Id }) => Id);
+    await tab.click("Link an id");
+    await tab.submit({ "Id or address": "twice@example.com" }, "Link");
+    assert.deepEqual(await ids(), ["id/twice@example.com", "twice@example.com"]);
+    await tab.click("Part");
+    await tab.submit({}, "Part");
+    assert.deepEqual(await ids(), ["id/twice@example.com"]);
     await tab.go("People");
     assert.equal(
       await tab.field("Month").inputValue(),

@@ -47,6 +47,38 @@ const returns = ({ build }) =>
     await expectOwn(undefined, undefined);
   });
 
-export const suites = [
-  { name: "temporary raise", open: (build) => ({ build, close() {} }), tests: { "what was before returns": returns } },
-];
+const ownEnds = ({ build }) =>
+  withClock(build, 2, EXTRA, Date.parse(day(10)), async (nodes, goTo) => {
+    async function raise(budget, end) {
+      const { status, json } = await nodes[0].admin("PATCH", "/admin/people/bo", { budget, until: end && day(end) });
+      assert.equal(status, 200, JSON.stringify(json));
+    }
+    async function expectOwn(...expected) {
+      const named = ({ field, match, value, until }) => `${match ?? field} ${value} ${until?.slice(8, 10) ?? "ever"}`;
+      for (const node of nodes)
+        await until(async () => {
+          const { in_force = [] } = (await node.admin("GET", "/admin/people/bo")).json;
+          return `${in_force.filter(({ source }) => source === "own").map(named)}` === `${expected}`;
+        }, `${node.name} has ${expected}`);
+    }
+    const model = (match, monthly_usd) => ({ match, monthly_usd });
+    await raise({ monthly_usd: 100 }, null);
+    await raise({ monthly_usd: 600 }, 20);
+    await raise({ daily_usd: 50 }, 11);
+    await raise({ models: [model("a*", 7)] }, 15);
+    await raise({ models: [model("a*", 7), model("b*", 8)] }, null);
+    await expectOwn("daily_usd 50 11", "monthly_usd 600 20", "a* 7 15", "b* 8 ever");
+    for (const node of nodes) await node.stop();
+    await Promise.all(nodes.map((node) => node.start()));
+    await goTo(Date.parse(day(12)));
+    await raise({ monthly_usd: 700 });
+    await expectOwn("monthly_usd 700 20", "a* 7 15", "b* 8 ever");
+    await goTo(Date.parse(day(16)));
+    await expectOwn("monthly_usd 700 20", "b* 8 ever");
+    await goTo(Date.parse(day(21)));
+    await expectOwn("monthly_usd 100 ever", "b* 8 ever");
+  });
+
+const tests = { "what was before returns": returns, "each amount has its own end": ownEnds };
+
+export const suites = [{ name: "temporary raise", open: (build) => ({ build, close() {} }), tests }];

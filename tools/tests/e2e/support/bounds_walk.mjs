@@ -217,6 +217,7 @@ export const ENTRIES = {
     [
       "GET /admin/live",
       "POST /admin/what-if",
+      ...["link", "part"].map((verb) => `POST /admin/people/{id}/${verb}`),
       "GET /admin/recommendations",
       ...["check", "apply", "undo", "dismiss"].map((verb) => `POST /admin/recommendations/{id}/${verb}`),
       "POST /admin/workspaces",

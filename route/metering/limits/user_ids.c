@@ -1,0 +1,171 @@
+/*
+ * One meter for a user with several ids. Receipts keep the name that a call brought, so a meter that is made or
+ * recounted adds up the store's counters of all those names.
+ */
+#include "route/metering/limits/bind.h"
+
+#include "core/text.h"
+#include "route/metering/limits/recount.h"
+#include "store/store.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct linked_id {
+	uint32_t first_day;
+	char *user; /* behind the id */
+	char id[];
+};
+
+static struct slice member_name(char memory[static NAME_BYTES_MAX], const char *user, const char *id)
+{
+	struct text name = text_over(memory, NAME_BYTES_MAX);
+
+	text_string(&name, user);
+	text_char(&name, '\0');
+	text_string(&name, id);
+	return text_slice(&name);
+}
+
+const char *user_of_id(const struct limit_book *book, const char *id, char memory[static NAME_BYTES_MAX])
+{
+	const struct linked_id *linked;
+
+	if (strchr(id, '@')) {
+		size_t at = 0;
+
+		for (; id[at] && at < NAME_BYTES_MAX - 1; at++)
+			memory[at] = (char)tolower((unsigned char)id[at]);
+		memory[at] = '\0';
+		id = trie_find(&book->user_spend.linked, slice_of_string(id)) ? id : memory;
+	}
+	linked = trie_get(&book->user_spend.linked, slice_of_string(id));
+	return linked ? linked->user : id;
+}
+
+/* Turns to the user's own id at first, and then to the next member. False: there is none. */
+static bool next_member(struct user_id_walk *walk)
+{
+	struct user_spend *spend = &walk->binding->book->user_spend;
+	char memory[NAME_BYTES_MAX];
+	const struct slice name = member_name(memory, walk->user, walk->member);
+	const struct linked_id *linked = nullptr;
+	const struct trie_entry *entry;
+
+	pthread_mutex_lock(&spend->linking);
+	entry = walk->has_begun ? trie_after(&spend->members, name) : nullptr;
+	if (!walk->has_begun)
+		linked = trie_get(&spend->linked, slice_of_string(walk->user));
+	else if (entry && slice_starts_with(entry->name, slice_of(name.data, strlen(walk->user) + 1)))
+		linked = entry->value;
+	walk->first_day = linked ? linked->first_day : 0;
+	if (linked && walk->has_begun)
+		snprintf(walk->member, sizeof(walk->member), "%s", linked->id);
+	pthread_mutex_unlock(&spend->linking);
+	return linked;
+}
+
+const char *user_id_next(struct user_id_walk *walk)
+{
+	const char *id = walk->member[0] ? walk->member : walk->user;
+
+	if (!walk->has_begun) {
+		next_member(walk);
+		walk->has_begun = true;
+		return id;
+	}
+	while (strchr(id, '@') && store_next_spelling(walk->binding->store, walk->workspace, id, walk->spelling))
+		if (strcmp(walk->spelling, id) != 0)
+			return walk->spelling;
+	walk->spelling[0] = '\0';
+	return next_member(walk) ? walk->member : nullptr;
+}
+
+bool user_has_spent(const struct limit_binding *b, const char *user)
+{
+	const uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
+	struct user_id_walk ids = {b, b->workspace->id, .user = user};
+
+	for (const char *id; (id = user_id_next(&ids));)
+		if (store_spend_nusd(b->store, COUNTER_USER, slice_of_string(ids.workspace), slice_of_string(id),
+			    today - (USER_SPEND_DAYS - 1), today) > 0)
+			return true;
+	return false;
+}
+
+bool user_account(const char *workspace, const char *user, const char *match, uint64_t *account)
+{
+	char id[NAME_BYTES_MAX], name[NAME_BYTES_MAX];
+
+	return limit_hash_name(LIMIT_USER,
+		limit_name(name, LIMIT_USER, slice_of_string(workspace),
+			match ? limit_bound_id(id, BUDGET_USER, user, match) : user),
+		account);
+}
+
+/* ---- a change of the links ---- */
+
+static bool note_link(struct user_spend *spend, const char *id, const char *user, uint32_t first_day)
+{
+	const struct linked_id *held = trie_get(&spend->linked, slice_of_string(id));
+	const bool is_alias = strcmp(id, user) != 0;
+	char memory[NAME_BYTES_MAX];
+	struct linked_id *linked;
+
+	if (held && !trie_remove(&spend->members, member_name(memory, held->user, id)))
+		return false;
+	linked = malloc(sizeof(*linked) + strlen(id) + strlen(user) + 2);
+	if (!linked)
+		return false;
+	linked->first_day = first_day;
+	linked->user = stpcpy(linked->id, id) + 1;
+	memcpy(linked->user, user, strlen(user) + 1);
+	return trie_put(&spend->linked, slice_of_string(id), linked, free) &&
+	       (!is_alias || trie_put(&spend->members, member_name(memory, user, id), linked, nullptr));
+}
+
+/* Calls under the id may still be under way, and those are booked in the meter that it has had. */
+static bool take_over_spend(
+	const struct limit_binder *binder, const struct workspace_settings *workspace, const char *id, const char *user)
+{
+	struct limit_user_binding binding = {.book = binder->book,
+		.store = binder->store,
+		.workspace = workspace,
+		.name = user,
+		.settings = binder->settings,
+		.terms = {.budget = workspace->users.budget, .limits = workspace->users.limits}};
+	const struct limit_binding b = {.book = binder->book, .store = binder->store, .workspace = workspace};
+
+	if (!limit_user_find(b.book, workspace->id, id) && !user_has_spent(&b, id))
+		return true;
+	limit_user_bind(&binding);
+	if (binding.result < 0)
+		return binding.result != -ENOMEM; /* Without room, their next call makes the meter. */
+	limit_recount_user(binder, binding.user);
+	return true;
+}
+
+bool limit_link_user(const struct limit_binder *binder, const char *id, const char *user, uint32_t first_day)
+{
+	const struct linked_id *held = trie_get(&binder->book->user_spend.linked, slice_of_string(id));
+	const struct trie *subjects = &binder->table->subjects;
+	const struct slice prefix = slice_of(&(char){'0' + LIMIT_WORKSPACE}, 1);
+	bool is_noted;
+
+	if (held && held->first_day == first_day && strcmp(held->user, user) == 0)
+		return true;
+	pthread_mutex_lock(&binder->book->user_spend.linking);
+	is_noted = note_link(&binder->book->user_spend, id, user, first_day);
+	pthread_mutex_unlock(&binder->book->user_spend.linking);
+	if (!is_noted)
+		return false;
+	if (!binder->store || !binder->book->shards[0] || strcmp(id, user) == 0) /* A start has no meters yet. */
+		return true;
+	for (const struct trie_entry *at = trie_after(subjects, prefix); at && slice_starts_with(at->name, prefix);
+		at = trie_after(subjects, at->name))
+		if (!take_over_spend(binder, ((const struct limit_subject *)at->value)->workspace, id, user))
+			return false;
+	return true;
+}

@@ -1,0 +1,250 @@
+// Which ids are one person, and which are not.
+import assert from "node:assert/strict";
+import { admin } from "../support/admin.mjs";
+import { ask, must, outcome, tokenOf } from "../support/bounds_world.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { MASTER_KEY, run, until } from "../support/harness.mjs";
+import { nowS, startIssuer } from "../support/issuers.mjs";
+import {
+  BLOCKED,
+  SERVED,
+  SPENT,
+  idsOf,
+  ownedKey,
+  personOf,
+  personalKey,
+  settingsOf,
+  spend,
+  usd,
+  use,
+  useAs,
+} from "../support/person_ids.mjs";
+import { SCIM_TOKEN, create, expect, issuerOf, scim, setActive } from "../support/scim.mjs";
+
+const BORROWED = "401 invalid_token";
+
+// `issuers` has the settings of each.
+const openWith = (nodes, ...settings) =>
+  async function open(build) {
+    const issuers = await Promise.all(settings.map(() => startIssuer()));
+    const identity = { issuers: issuers.map((issuer, i) => issuerOf(issuer, { scim: null, ...settings[i] })) };
+    const config = (node) =>
+      settingsOf(node, { budget: { monthly_usd: usd(4) } }, { teams: [{ id: "web" }, { id: "mobile" }], identity });
+    const cluster = await openCluster(build, { nodes, config });
+    const close = () => cluster.close().finally(() => issuers.map((issuer) => issuer.close()));
+    return { build, cluster, node: cluster.nodes[0], issuers, close };
+  };
+
+const signIn = ({ issuers }, sub, email, more) => issuers[0].token({ sub, email, ...more });
+const offboard = (node, id) => must(admin(node, "POST", `/admin/people/${id}/offboard`));
+const restart = (node) => node.stop().then(() => node.start());
+const hasSpent = (node, id, calls) =>
+  until(async () => (await personOf(node, id)).windows[0].spent_usd === usd(calls), `${id} has made ${calls} calls`);
+
+async function tollgate({ build, node }, line) {
+  const env = { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY };
+  const { code, stdout, stderr } = await run(`${build}/tollgate`, line.split(" "), env);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+const opaqueIds = {
+  async "a token, a front end and an imported key spend one budget, also what came before the link"(world) {
+    const { node } = world,
+      token = await signIn(world, "id-ada", "Ada@example.com");
+    const ways = [
+      () => useAs(node, "ADA@example.com"),
+      () => use(node, token),
+      async () => use(node, await ownedKey(node, "ada@example.com")),
+      () => useAs(node, "id-ada"),
+    ];
+    for (const way of ways) await spend(1, way);
+    for (const step of [() => {}, () => restart(node), () => node.handOver()]) {
+      await step();
+      for (const way of ways) assert.equal(await way(), SPENT);
+    }
+    assert.equal(await useAs(node, "ID-ADA"), SERVED, "an id that is no address keeps its case");
+    const { data } = await must(admin(node, "GET", "/admin/people?search=ada@"));
+    assert.deepEqual(
+      data.map(({ ids, windows }) => [ids.map(({ id }) => id), windows[0].spent_usd]),
+      [[["id-ada", "ada@example.com"], usd(4)]],
+    );
+    assert.match(await tollgate(world, "people list"), /id-ada.*ada@example\.com/);
+    await tollgate(world, `people update Ada@example.com --monthly-usd ${usd(5)}`);
+    assert.deepEqual([await ways[0](), await ways[1]()], [SERVED, SPENT]);
+  },
+
+  async "a block and the lower limit under an address hold for whoever then signs in with it"(world) {
+    const { node } = world,
+      set = (id, body) => must(admin(node, "PATCH", `/admin/people/${id}`, body));
+    await set("bo@example.com", { disabled: true, budget: { monthly_usd: usd(1) } });
+    await set("id-bo", { budget: { monthly_usd: usd(3) }, limits: { rpm: 99 } });
+    const token = await signIn(world, "id-bo", "bo@example.com");
+    assert.equal(await use(node, token), BLOCKED);
+    assert.partialDeepStrictEqual(await set("id-bo", { disabled: false }), { limits: { rpm: 99 } });
+    assert.deepEqual([await use(node, token), await useAs(node, "bo@example.com")], [SERVED, SPENT]);
+    await must(admin(node, "DELETE", "/admin/people/bo@example.com"));
+    assert.equal(await use(node, token), SERVED);
+  },
+
+  async "an address that passes to a new employee brings no spend, block or key along"(world) {
+    const { node } = world,
+      address = "cy@example.com";
+    const [earlier, key] = [await signIn(world, "id-cy", address, { iat: nowS() - 9 }), await ownedKey(node, address)];
+    await spend(1, () => use(node, earlier));
+    await spend(3, () => useAs(node, address));
+    await must(admin(node, "PATCH", `/admin/people/${address}`, { disabled: true }));
+    const later = await signIn(world, "id-cyril", address, { iat: nowS() });
+    for (const step of [() => {}, () => restart(node)]) {
+      await step();
+      assert.deepEqual(
+        [await use(node, later), await use(node, earlier), await use(node, key), await useAs(node, address)],
+        [SERVED, BLOCKED, BLOCKED, SERVED],
+      );
+    }
+    assert.deepEqual([await idsOf(node, address), await idsOf(node, "id-cy")], [["id-cyril", address], ["id-cy"]]);
+  },
+
+  async "an unverified address links nobody, and gives no role"(world) {
+    const { node } = world,
+      address = "boss@example.com";
+    const role = async (token) => outcome(await ask(node, token, "GET", "/admin/me"));
+    assert.equal(await role(await signIn(world, "id-boss", address, { email_verified: true })), SERVED);
+    assert.equal(await role(await signIn(world, "id-eve", address, { email_verified: false })), BORROWED);
+    assert.equal(await role(await signIn(world, "id-boss", address, { email_verified: false })), SERVED);
+    await spend(1, async () =>
+      use(node, await signIn(world, "id-eve", "dee@example.com", { email_verified: "false" })),
+    );
+    await offboard(node, "id-eve");
+    assert.equal(await useAs(node, "dee@example.com"), SERVED);
+  },
+
+  async "SCIM finds a leaver by their address, and spares whoever gets it next"(world) {
+    const { node } = world;
+    for (const [name, fields] of [
+      ["fay", { userName: "fay@example.com" }],
+      ["gus", { userName: "gus", emails: [{ value: "gus@example.com", primary: true }] }],
+    ]) {
+      const address = `${name}@example.com`,
+        user = await create(node, fields);
+      const token = await signIn(world, `id-${name}`, address),
+        keys = [await personalKey(node, token), await ownedKey(node, address)];
+      await setActive(node, user, false);
+      await expect(204, scim(node, "DELETE", `Users/${user.id}`));
+      await create(node, { ...fields, userName: fields.userName.replace("gus", "gustav") });
+      assert.equal(await useAs(node, address), SERVED);
+      assert.equal(await use(node, await signIn(world, `id-new-${name}`, address)), SERVED);
+      assert.deepEqual(await Promise.all([token, ...keys].map((key) => use(node, key))), [
+        BLOCKED,
+        "401 invalid_api_key",
+        "401 disabled_api_key",
+      ]);
+    }
+  },
+
+  async "an admin links two people, and parts two for good"(world) {
+    const { node } = world,
+      again = async () => use(node, await signIn(world, "id-hal", "hal@example.com"));
+    await spend(1, again);
+    await spend(3, () => useAs(node, "hal"));
+    await tollgate(world, "people link hal@example.com --id hal");
+    assert.deepEqual(await idsOf(node, "hal"), ["id-hal", "hal", "hal@example.com"]);
+    assert.equal(await again(), SPENT);
+    await tollgate(world, "people part id-hal --id HAL@example.com");
+    await offboard(node, "hal");
+    assert.deepEqual([await again(), await useAs(node, "hal@example.com")], [BLOCKED, SERVED]);
+    const part = async (key, id) => outcome(await ask(node, key, "POST", "/admin/people/id-hal/part", { id }));
+    for (const id of ["id-hal", "stranger", "", null]) assert.equal(await part(MASTER_KEY, id), "400 invalid_value");
+    assert.equal(await part(await tokenOf({ nodes: [node] }, {}), "hal"), "403 role_missing");
+    assert.equal(await part(await tokenOf({ nodes: [node] }, { workspaces: ["default"] }), "hal"), "403 out_of_bounds");
+    const { data } = await must(admin(node, "GET", "/admin/audit?object=id-hal&action=person_id.part"));
+    assert.equal(data.length, 1);
+  },
+
+  async "a limited admin offboards in their workspaces, and is told of the rest"({ node }) {
+    const keys = [await ownedKey(node, "ida@example.com"), await ownedKey(node, "ida@example.com", "other")];
+    const head = await tokenOf({ nodes: [node] }, { workspaces: ["other"] });
+    const { workspaces, still_works } = await must(ask(node, head, "POST", "/admin/people/IDA@example.com/offboard"));
+    assert.deepEqual([workspaces, still_works[0].kind], [["other"], "elsewhere"]);
+    assert.deepEqual([await use(node, keys[0]), await use(node, keys[1])], [SERVED, "401 revoked_api_key"]);
+  },
+
+  async "SCIM lists no groups, and says where they come from"({ node }) {
+    assert.partialDeepStrictEqual(await expect(200, scim(node, "GET", "Groups?count=100")), { totalResults: 0 });
+    assert.match((await expect(400, scim(node, "POST", "Groups", { displayName: "web" }))).detail, /token/);
+  },
+};
+
+const addressesAsIds = {
+  async "capitals make no second person"(world) {
+    const { node } = world;
+    await spend(2, async () => use(node, await signIn(world, "1", "Jo@example.com")));
+    await spend(2, () => useAs(node, "jo@EXAMPLE.com"));
+    await restart(node);
+    assert.equal(await useAs(node, "jo@example.com"), SPENT);
+    await offboard(node, "JO@example.com");
+    assert.equal(await use(node, await signIn(world, "1", "Jo@example.com")), BLOCKED);
+  },
+
+  async "an unverified address takes nobody over, and whoever verifies it gets it"(world) {
+    const { node } = world,
+      unverified = (sub, email) => signIn(world, sub, email, { email_verified: false });
+    await spend(1, async () => use(node, await signIn(world, "2", "kim@example.com")));
+    await restart(node);
+    assert.equal(await use(node, await unverified("3", "KIM@example.com")), BORROWED);
+    assert.equal(await use(node, await unverified("2", "kim@example.com")), SERVED);
+    const first = await unverified("3", "lee@example.com"),
+      key = await personalKey(node, first);
+    await restart(node);
+    assert.equal(await use(node, await signIn(world, "4", "lee@example.com", { email_verified: true })), SERVED);
+    assert.deepEqual([await use(node, first), await use(node, key)], [BORROWED, "401 invalid_api_key"]);
+  },
+};
+
+const twoIssuers = {
+  async "equal addresses at two issuers are two people"({ node, issuers }) {
+    for (const email_verified of [true, false, undefined])
+      for (const order of [issuers, issuers.toReversed()]) {
+        const sub = `${email_verified}-${order === issuers}`;
+        const tokens = await Promise.all(
+          order.map((issuer) => issuer.token({ sub, email: `${sub}@example.com`, email_verified })),
+        );
+        await spend(4, () => use(node, tokens[0]));
+        await spend(1, () => use(node, tokens[1]));
+        await offboard(node, (await must(ask(node, tokens[0], "GET", "/v1/me"))).user.id);
+        assert.deepEqual([await use(node, tokens[0]), await use(node, tokens[1])], [BLOCKED, SERVED]);
+      }
+  },
+};
+
+const threeNodes = {
+  async "what an address has spent at one node counts at the others once it is linked"(world) {
+    const [first, second, third] = world.cluster.nodes,
+      token = await signIn(world, "id-max", "max@example.com");
+    await spend(2, () => useAs(first, "Max@example.com"));
+    await spend(1, () => useAs(third, "id-max"));
+    await personalKey(second, token);
+    await world.cluster.converged();
+    await hasSpent(second, "id-max", 3);
+    await spend(1, () => use(second, token));
+    for (const node of world.cluster.nodes) assert.equal(await use(node, token), SPENT);
+    await restart(first);
+    await world.cluster.joined();
+    await hasSpent(first, "max@example.com", 4);
+    assert.equal(await useAs(first, "max@example.com"), SPENT);
+  },
+};
+
+const roles = [{ claim: "email", value: "boss@example.com", role: "admin" }];
+
+export const suites = [
+  { name: "opaque ids", open: openWith(1, { roles, scim: { token: SCIM_TOKEN } }), tests: opaqueIds },
+  { name: "addresses as ids", open: openWith(1, { user_claim: "email" }), tests: addressesAsIds },
+  { name: "two issuers", open: openWith(1, { user_prefix: "a:" }, { user_prefix: "b:" }), tests: twoIssuers },
+  {
+    name: "an issuer without a prefix",
+    open: openWith(1, { user_claim: "email" }, { user_prefix: "b:" }),
+    tests: twoIssuers,
+  },
+  { name: "ids at three nodes", open: openWith(3, {}), tests: threeNodes },
+];
