@@ -70,6 +70,10 @@ bool model_list_covers_all(
  */
 bool model_entry_covers_id(const struct model_index *index, const char *entry, struct slice id, struct slice provider);
 
+/* Whether the credential is enabled and its `models` include this model. */
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment);
+
 /* Whether an entry matches no model, which is probably a typing error. */
 bool model_entry_is_idle(const struct model_index *index, const char *entry);
 

@@ -218,6 +218,17 @@ bool model_entry_is_idle(const struct model_index *index, const char *entry)
 	return true;
 }
 
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment)
+{
+	bool listed = credential->models.count == 0;
+
+	for (unsigned i = 0; i < credential->models.count && !listed; i++)
+		listed = glob_match(credential->models.list[i], slice_of_string(model->id)) ||
+			 glob_match(credential->models.list[i], slice_of_string(deployment->upstream_model));
+	return listed && !credential->disabled;
+}
+
 /* ---- long lists ---- */
 
 struct resolution {

@@ -1,7 +1,6 @@
 /* See models.h. The configuration overrides the catalog, field by field. */
 #include "route/settings/models.h"
 
-#include "core/glob.h"
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/settings/catalog.h"
@@ -310,15 +309,4 @@ void settings_derive_models(struct settings_load *load)
 		derive_model(load, catalog, &settings->models[i], entry->value);
 	settings_list_prices(load, catalog);
 	price_review_file(load, catalog);
-}
-
-bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
-	const struct deployment_settings *deployment)
-{
-	bool listed = credential->models.count == 0;
-
-	for (unsigned i = 0; i < credential->models.count && !listed; i++)
-		listed = glob_match(credential->models.list[i], slice_of_string(model->id)) ||
-			 glob_match(credential->models.list[i], slice_of_string(deployment->upstream_model));
-	return listed && !credential->disabled;
 }

@@ -57,8 +57,4 @@ static inline bool is_wildcard(const char *name)
 
 bool settings_model_is_called(const struct model_settings *model, const char *name); /* id, alias or public name */
 
-/* Whether the credential is enabled and its `models` include this model. */
-bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
-	const struct deployment_settings *deployment);
-
 #endif

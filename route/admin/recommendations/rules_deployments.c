@@ -104,7 +104,7 @@ static bool is_twin(const struct traffic *traffic, const struct speedup *speedup
 	       slice_equal(slice_of_string(other->defaults.written), slice_of_string(model->defaults.written)) &&
 	       other->price.known == model->price.known && other->price.input_pusd <= model->price.input_pusd &&
 	       other->price.output_pusd <= model->price.output_pusd &&
-	       (other->fallback.count || !model->fallback.count) && speedup->asked->name_count &&
+	       (other->fallback.count || !model->fallback.count) && speedup->asked->served &&
 	       substitute_is_as_able(model, other, speedup->asked->longest_tokens) &&
 	       substitute_is_sound(traffic, model, other);
 }

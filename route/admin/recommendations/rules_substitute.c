@@ -123,7 +123,6 @@ void substitute_by_rules(struct recommendation *draft, const struct model_traffi
 	const struct model_settings *other)
 {
 	recommendation_target(draft, TARGET_ROUTING, NULL);
-	for (unsigned i = 0; i < asked->name_count; i++)
-		recommendation_append(draft, "rules", "{\"when\":{\"model\":\"%s\"%s},\"use\":{\"model\":\"%s\"}}",
-			asked->names[i], conditions, other->id);
+	recommendation_append(draft, "rules", "{\"when\":{\"model\":\"%s\"%s},\"use\":{\"model\":\"%s\"}}",
+		asked->served->id, conditions, other->id);
 }

@@ -31,7 +31,7 @@ bool substitute_is_open_to_all(const struct traffic *traffic, const struct model
 /* Whether a routing rule sends requests for the model elsewhere. Earlier receipts then say little about new ones. */
 bool substitute_is_ruled(const struct traffic *traffic, const struct model_settings *model);
 
-/* Makes the draft's change one rule for each name of the model. `conditions` are more members of `when`, or "". */
+/* Makes the draft's change a rule for the model. `conditions` are more members of `when`, or "". */
 void substitute_by_rules(struct recommendation *draft, const struct model_traffic *asked, const char *conditions,
 	const struct model_settings *other);
 

@@ -39,16 +39,16 @@ struct caller_traffic {
 	uint64_t failed;
 };
 
-enum { MODEL_NAMES_MAX = 4, MODEL_NAME_BYTES = 128, MODEL_CALLERS_MAX = 32 };
+enum { MODEL_CALLERS_MAX = 32 };
 
 struct model_traffic { /* the requests that asked for a model, whichever served them */
 	uint64_t requests;
 	uint64_t failed; /* by a provider's fault, and early enough for a fallback */
 	uint64_t longest_tokens;
 	struct simple_traffic simple;
-	unsigned name_count, caller_count;
+	unsigned caller_count;
 	bool more_callers;
-	char names[MODEL_NAMES_MAX][MODEL_NAME_BYTES]; /* as clients wrote them, since a routing rule matches those */
+	const struct model_settings *served; /* that model; NULL: no chat for it was served */
 	struct caller_traffic callers[MODEL_CALLERS_MAX];
 };
 

@@ -12,25 +12,7 @@ static bool is_chat(const struct receipt *receipt)
 	return api_traits[receipt->api].chat || receipt->api == API_ENDPOINT;
 }
 
-/* ---- who asks, and by which name ---- */
-
-/* A client may choose the name, and a rule would carry it into the configuration. */
-static bool is_plain_name(struct slice name)
-{
-	return slice_is_alnum_or(name, "._-/:@+ ") && name.size < MODEL_NAME_BYTES;
-}
-
-/* Returns whether the name is listed now. */
-static bool add_name(struct model_traffic *asked, struct slice name)
-{
-	for (unsigned i = 0; i < asked->name_count; i++)
-		if (slice_equal(name, slice_of_string(asked->names[i])))
-			return true;
-	if (asked->name_count == MODEL_NAMES_MAX || !is_plain_name(name))
-		return false;
-	memcpy(asked->names[asked->name_count++], name.data, name.size);
-	return true;
-}
+/* ---- who asks ---- */
 
 static bool restrict_alike(const struct key_settings *a, const struct key_settings *b)
 {
@@ -200,6 +182,8 @@ void traffic_add_models(struct traffic *traffic, const struct traffic_call *call
 	asked->longest_tokens =
 		MAX(asked->longest_tokens, MAX(receipt->prompt_tokens, failed * request.bytes / USAGE_BYTES_PER_TOKEN));
 	add_caller(asked, call, failed);
-	if (!failed && add_name(asked, receipt->requested_model) && !receipt->fallback_served)
+	if (!failed)
+		asked->served = model;
+	if (!failed && !receipt->fallback_served)
 		add_simple(&asked->simple, call);
 }

@@ -3,7 +3,7 @@
 
 #include "route/routing/deployments/failover.h"
 #include "route/routing/deployments/parts.h"
-#include "route/settings/models.h"
+#include "route/settings/model_index.h"
 
 #include <stdlib.h>
 
