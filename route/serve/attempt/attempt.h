@@ -161,7 +161,6 @@ struct attempt {
 	} connection;
 	bool translates;   /* the gateway writes the answer, and does not just edit it */
 	uint16_t left_out; /* enum refusable_option: what its deployment is known to refuse */
-	uint8_t extras;    /* enum fit_extra: what its request has of those */
 	bool unwritten;    /* it failed because its request could not be written */
 	struct attempt_postponed postponed;
 	bool committed;

@@ -144,11 +144,11 @@ static unsigned added_options(const struct attempt *attempt)
 	const struct dialect *dialect = attempt->candidate->dialect;
 	unsigned options = 0;
 
-	if (attempt->notes.uses_prompt_cache || attempt->extras & FIT_EXTRA_MARKS)
+	if (attempt->notes.uses_prompt_cache || attempt->notes.extras & FIT_EXTRA_MARKS)
 		options |= OPTION_PROMPT_CACHE;
-	if (attempt->extras & FIT_EXTRA_REASONING)
+	if (attempt->notes.extras & FIT_EXTRA_REASONING)
 		options |= OPTION_EARLIER_REASONING;
-	if (attempt->extras & FIT_EXTRA_SWITCH)
+	if (attempt->notes.extras & FIT_EXTRA_SWITCH)
 		options |= OPTION_THINKING_SWITCH;
 	if (attempt->payload->stream && dialect->chat == &chat_openai && !attempt->payload->asked.more_stream_options)
 		options |= OPTION_STREAM_OPTIONS;

@@ -288,7 +288,7 @@ static int translate_chat(struct attempt *attempt)
 		return err;
 	attempt->payload->used_call_ids = text_slice(&fit.call_ids);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
-	attempt->extras = fit.sent_extras;
+	attempt->notes.extras = fit.sent_extras;
 	attempt->whole.limit_tokens = (uint64_t)chat->max_tokens;
 	note_reasoning(attempt, chat);
 	if (attempt->candidate->dialect == &dialect_bedrock && bedrock_streams_arguments(attempt))
@@ -367,7 +367,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 		err = refuse_format(payload);
 	payload->used_call_ids = text_slice(&fit.call_ids);
 	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
-	attempt->extras = fit.sent_extras;
+	attempt->notes.extras = fit.sent_extras;
 	note_reasoning(attempt, fit.chat);
 	if (attempt->notes.reasoning_off && payload->api == API_RESPONSES)
 		attempt->notes.reasoning_off = !responses_may_change_effort(payload->json);

@@ -23,6 +23,7 @@ struct usage_notes {
 	bool thought;           /* a stream has told of thoughts */
 	bool reasoning_off;     /* the request that was sent forbids them */
 	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */
+	uint8_t extras;         /* enum fit_extra: what its request had of those */
 	bool streams_arguments; /* Converse was asked to */
 	bool may_search;        /* a request of OpenAI's APIs was translated with its web search */
 	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
