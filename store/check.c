@@ -253,6 +253,7 @@ static bool counter_fits(const struct check *check, bool total, const struct cou
 		       says->prompt_tokens >= sum->prompt_tokens && says->completion_tokens >= sum->completion_tokens;
 	return says->receipts == sum->receipts && says->spend_nusd == sum->spend_nusd &&
 	       says->prompt_tokens == sum->prompt_tokens && says->completion_tokens == sum->completion_tokens &&
+	       says->unpriced_calls == sum->unpriced_calls &&
 	       memcmp(&says->savings, &sum->savings, sizeof(sum->savings)) == 0;
 }
 

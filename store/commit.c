@@ -20,6 +20,7 @@
 #include "core/heap.h"
 #include "core/pack.h"
 #include "core/why.h"
+#include "store/charges.h"
 #include "store/receipt_index.h"
 #include "store/schema.h"
 #include "store/user_names.h"
@@ -40,6 +41,7 @@ struct commit {
 	unsigned first;    /* the journal to begin with, so that none waits behind the others for ever */
 	uint64_t positions[COMMIT_JOURNALS_MAX];
 	size_t block_bytes;
+	unsigned earlier_count; /* of the group's earlier attempts, which have rows of their own in a segment */
 	struct receipt receipt;
 	struct index_builder index;
 	struct block_builder block;
@@ -254,12 +256,15 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 	struct slice record;
 
 	while (journal_next(journal, &next, &record)) {
-		if (!block_builder_fits(&commit->block, record.size)) {
+		if (receipt_decode(record, &commit->receipt) < 0)
+			return -EBADMSG;
+		if (commit->receipt.earlier_charges.size)
+			commit->earlier_count += charges_earlier_count(&commit->receipt);
+		if (!block_builder_fits(&commit->block, record.size) ||
+			commit->block.count + commit->earlier_count >= BLOCK_RECEIPTS_MAX) {
 			commit->took_all = false;
 			return 0;
 		}
-		if (receipt_decode(record, &commit->receipt) < 0)
-			return -EBADMSG;
 		commit->has_newest |= commit->receipt.version >= SCHEMA_NEWEST_RECEIPT_VERSION;
 		block_builder_add(&commit->block, record);
 		index_builder_add(&commit->index, &commit->receipt.request_id);
@@ -281,6 +286,7 @@ static int gather(struct commit *commit, struct journal *const *journals, unsign
 	kv_batch_clear(commit->batch);
 	block_builder_clear(&commit->block);
 	index_builder_clear(&commit->index);
+	commit->earlier_count = 0;
 	commit->took_all = true;
 	for (unsigned i = 0; i < count; i++)
 		commit->positions[i] = journal_tail(journals[i]);

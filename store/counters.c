@@ -17,6 +17,7 @@ enum counters_bounds {
 	RECENT_VERSION = 2,         /* a struct recent follows */
 	WITH_CACHE_SAVINGS = 0x80,  /* a bit of the version */
 	WITH_OTHER_SAVINGS = 0x40,  /* another */
+	WITH_UNPRICED = 0x20,       /* another */
 	COUNTER_TAGS_MAX = 65536,   /* in each table; beyond, tags add to the rest */
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
@@ -26,7 +27,7 @@ enum counters_bounds {
 	PASSING_KEPT = 16384,   /* in each table, besides those whose rows are not written yet */
 	SLOTS_FIRST = 4096,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
-	VALUE_BYTES = 41 + (SAVINGS_PARTS - 1) * PACK_VARINT_BYTES_MAX,
+	VALUE_BYTES = 41 + SAVINGS_PARTS * PACK_VARINT_BYTES_MAX,
 };
 
 struct entry {
@@ -269,7 +270,8 @@ static uint8_t read_counter(struct unpacker *u, struct counter *counter)
 	counter->savings.nusd[SAVINGS_CACHE] = version & WITH_CACHE_SAVINGS ? (int64_t)unpack_u64(u) : 0;
 	for (unsigned part = SAVINGS_CACHE + 1; part < SAVINGS_PARTS; part++)
 		counter->savings.nusd[part] = version & WITH_OTHER_SAVINGS ? unpack_signed(u) : 0;
-	return version & ~(WITH_CACHE_SAVINGS | WITH_OTHER_SAVINGS);
+	counter->unpriced_calls = version & WITH_UNPRICED ? unpack_varint(u) : 0;
+	return version & ~(WITH_CACHE_SAVINGS | WITH_OTHER_SAVINGS | WITH_UNPRICED);
 }
 
 static bool read_row(struct slice value, struct row *row)
@@ -526,6 +528,7 @@ static void add_recent(struct entry *entry, const struct receipt *receipt)
 void counter_add(struct counter *sum, const struct counter *more)
 {
 	sum->receipts += more->receipts;
+	sum->unpriced_calls += more->unpriced_calls;
 	sum->prompt_tokens += more->prompt_tokens;
 	sum->completion_tokens += more->completion_tokens;
 	sum->spend_nusd = add_nusd(sum->spend_nusd, more->spend_nusd);
@@ -537,13 +540,14 @@ void counters_add_to(struct counters *counters, struct slice key, const struct a
 	const struct receipt *receipt = addend->receipt;
 	struct entry *entry = entry_of(counters, key, receipt->key_id);
 
-	entry->counter.receipts++;
+	entry->counter.receipts += addend->is_request;
+	entry->counter.unpriced_calls += addend->unpriced_calls;
 	entry->counter.spend_nusd = add_nusd(entry->counter.spend_nusd, addend->spend_nusd);
 	entry->counter.prompt_tokens += receipt->prompt_tokens;
 	entry->counter.completion_tokens += receipt->completion_tokens;
 	if (addend->savings)
 		savings_add(&entry->counter.savings, addend->savings);
-	if (!is_of_day(key) && has_recent(dimension_of(key)))
+	if (!is_of_day(key) && has_recent(dimension_of(key)) && addend->is_request)
 		add_recent(entry, receipt);
 	if (entry->touched)
 		return;
@@ -568,7 +572,7 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 	bool has_cache = savings->nusd[SAVINGS_CACHE] != 0, has_others = savings_has_parts(savings, SAVINGS_CACHE + 1);
 
 	pack_u8(&p, (entry->recent ? RECENT_VERSION : PLAIN_VERSION) | (has_cache ? WITH_CACHE_SAVINGS : 0) |
-			    (has_others ? WITH_OTHER_SAVINGS : 0));
+			    (has_others ? WITH_OTHER_SAVINGS : 0) | (entry->counter.unpriced_calls ? WITH_UNPRICED : 0));
 	pack_u64(&p, entry->counter.receipts);
 	pack_u64(&p, (uint64_t)entry->counter.spend_nusd);
 	pack_u64(&p, entry->counter.prompt_tokens);
@@ -577,6 +581,8 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 		pack_u64(&p, (uint64_t)savings->nusd[SAVINGS_CACHE]);
 	for (unsigned part = SAVINGS_CACHE + 1; has_others && part < SAVINGS_PARTS; part++)
 		pack_signed(&p, savings->nusd[part]);
+	if (entry->counter.unpriced_calls)
+		pack_varint(&p, entry->counter.unpriced_calls);
 	if (entry->recent)
 		recent_pack(entry->recent, &p);
 	emit(context, slice_of(entry->key, entry->key_bytes), packed(&p));
@@ -595,13 +601,19 @@ void counters_take_touched(struct counters *counters, counters_emit *emit, void 
 	}
 }
 
+/* A provider whose attempts have all failed has a cost, but no request. */
+static bool has_any(const struct counter *counter)
+{
+	return counter->receipts || counter->spend_nusd || counter->prompt_tokens || counter->completion_tokens;
+}
+
 void counters_each(const struct counters *counters, counters_emit *emit, void *context)
 {
 	for (const struct entry *entry = counters->totals.all; entry; entry = entry->next)
-		if (entry->counter.receipts)
+		if (has_any(&entry->counter))
 			emit_entry(entry, emit, context);
 	for (const struct entry *entry = counters->days.all; entry; entry = entry->next)
-		if (entry->counter.receipts)
+		if (has_any(&entry->counter))
 			emit_entry(entry, emit, context);
 }
 
@@ -610,13 +622,13 @@ const struct counter *counters_find(const struct counters *counters, struct slic
 	const struct table *table = is_of_day(key) ? &counters->days : &counters->totals;
 	const struct entry *entry = *slot_of(table, XXH3_64bits(key.data, key.size), key);
 
-	return entry && entry->counter.receipts ? &entry->counter : NULL;
+	return entry && has_any(&entry->counter) ? &entry->counter : NULL;
 }
 
 bool counters_has_rest(const struct counters *counters)
 {
 	for (unsigned d = 1; d < COUNTER_DIMENSIONS; d++)
-		if (counters->totals.rest[d]->counter.receipts || counters->days.rest[d]->counter.receipts)
+		if (has_any(&counters->totals.rest[d]->counter) || has_any(&counters->days.rest[d]->counter))
 			return true;
 	return false;
 }

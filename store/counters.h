@@ -10,6 +10,7 @@
  *   value: u8 version, u64 receipts, u64 spend (nano-USD, two's complement), u64 prompt tokens, u64 completion tokens;
  *          where the version has bit 7 set, u64 savings of the cache (nano-USD);
  *          where it has bit 6 set, the other parts of the savings (savings.h), each a signed varint;
+ *          where it has bit 5 set, the calls without a price as a varint;
  *          from version 2 on, of keys, teams, workspaces and endpoints: the calls of the current day and hour
  * (recent.h)
  *
@@ -60,6 +61,7 @@ struct counter {
 	uint64_t receipts, prompt_tokens, completion_tokens;
 	int64_t spend_nusd;
 	struct savings savings;
+	uint64_t unpriced_calls; /* charges.h */
 };
 
 void counter_add(struct counter *sum, const struct counter *more);

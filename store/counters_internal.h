@@ -6,9 +6,11 @@
 
 enum { DAY_BYTES = 4 };
 
-/* What one receipt adds, worked out once for all its totals. */
+/* What one attempt of a receipt adds, worked out once for all its totals. */
 struct addend {
 	const struct receipt *receipt;
+	bool is_request; /* it is the last attempt */
+	unsigned unpriced_calls;
 	int64_t spend_nusd;
 	const struct savings *savings; /* NULL: all parts are zero */
 };

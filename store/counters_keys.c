@@ -2,6 +2,7 @@
 #include "store/counters_internal.h"
 
 #include "core/pack.h"
+#include "store/charges.h"
 
 enum { SECONDS_PER_DAY = 86400, SECONDS_PER_QUARTER = 900, ACCOUNT_NAME_BYTES = 8 };
 
@@ -134,7 +135,7 @@ static void add_free(struct counters *counters, const struct receipt *receipt)
 	const struct receipt tokens = {.wall_ns = receipt->wall_ns, .prompt_tokens = receipt->free_tokens};
 	const struct slice name[2] = {receipt->workspace, receipt->model};
 
-	add(counters, COUNTER_FREE, name, 2, &(struct addend){.receipt = &tokens});
+	add(counters, COUNTER_FREE, name, 2, &(struct addend){.receipt = &tokens, .is_request = true});
 }
 
 static void add_accounts(struct counters *counters, const struct addend *addend)
@@ -150,13 +151,14 @@ static void add_accounts(struct counters *counters, const struct addend *addend)
 	}
 }
 
-void counters_add(struct counters *counters, const struct receipt *receipt)
+static int add_attempt(void *counters, const struct receipt *receipt, bool is_last)
 {
 	uint32_t day = htobe32(receipt_day(receipt));
 	const struct slice team[2] = {receipt->workspace, receipt->team};
 	const struct savings savings = receipt_savings(receipt);
-	const struct addend *addend = &(struct addend){
-		receipt, receipt_total_nusd(receipt), savings_has_parts(&savings, SAVINGS_CACHE) ? &savings : NULL};
+	const struct addend *addend =
+		&(struct addend){receipt, is_last, receipt->cost_incomplete ? charges_unpriced_count(receipt) : 0,
+			receipt_total_nusd(receipt), savings_has_parts(&savings, SAVINGS_CACHE) ? &savings : NULL};
 
 	counters_note_day(counters, receipt_day(receipt));
 	add_total(counters, COUNTER_TOTAL, NULL, 0, addend);
@@ -191,4 +193,10 @@ void counters_add(struct counters *counters, const struct receipt *receipt)
 		if (i > 0 && receipt->version >= 4) /* the stored totals of older records lack it */
 			add(counters, COUNTER_TAG_OVERLAP, tag, 1, addend);
 	}
+	return 0;
+}
+
+void counters_add(struct counters *counters, const struct receipt *receipt)
+{
+	charges_each(receipt, add_attempt, counters);
 }

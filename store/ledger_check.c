@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "core/text.h"
+#include "store/charges.h"
 #include "store/commit.h"
 #include "store/disk.h"
 #include "store/ledger.h"
@@ -90,22 +91,24 @@ static int check_row(void *context, struct slice key, struct slice value)
 	return 0;
 }
 
+static int add_hosted(void *ledger, const struct receipt *part, bool)
+{
+	struct account *account = part->hosted ? account_of(ledger, part->workspace) : nullptr;
+
+	if (account)
+		account->used_nusd = add_nusd(account->used_nusd, receipt_total_nusd(part));
+	return part->hosted && !account ? -ENOMEM : 0;
+}
+
 static int add_block(struct ledger *ledger, struct slice value)
 {
 	struct block_view view;
 
 	if (block_view_open(&view, value) < 0)
 		return -EBADMSG;
-	for (uint32_t i = 0; i < view.count; i++) {
-		struct account *account;
-
-		if (!block_read_receipt(&view, i, &ledger->receipt) || !ledger->receipt.hosted)
-			continue;
-		account = account_of(ledger, ledger->receipt.workspace);
-		if (!account)
+	for (uint32_t i = 0; i < view.count; i++)
+		if (block_read_receipt(&view, i, &ledger->receipt) && charges_each(&ledger->receipt, add_hosted, ledger) < 0)
 			return -ENOMEM;
-		account->used_nusd = add_nusd(account->used_nusd, receipt_total_nusd(&ledger->receipt));
-	}
 	return 0;
 }
 

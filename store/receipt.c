@@ -286,6 +286,14 @@ static void read_external_id(struct decoder *d, struct slice *id)
 	d->in.bad |= !id->data;
 }
 
+static void write_charges(struct encoder *e, const struct slice *charges)
+{
+	if (charges->data)
+		write_cut(e, *charges, RECEIPT_CHARGES_BYTES_MAX);
+}
+
+#define read_charges read_external_id
+
 /* The usual tier is stored as the empty text. */
 static void write_tier(struct encoder *e, const struct slice *tier)
 {
@@ -345,6 +353,7 @@ static void read_reason(struct decoder *d, struct slice *reason)
 
 DEFINE_CODING(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_CODING(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+DEFINE_CODING(charge, struct receipt_charge, RECEIPT_CHARGE_FIELDS)
 DEFINE_CODING(error, struct receipt_error, RECEIPT_ERROR_FIELDS)
 DEFINE_CODING(wait, struct receipt_wait, RECEIPT_WAIT_FIELDS)
 DEFINE_CODING(tag, struct receipt_tag, RECEIPT_TAG_FIELDS)
@@ -584,6 +593,7 @@ enum {
 	BYTES_wait = 1 + BYTES_OF(RECEIPT_WAIT_FIELDS),
 	BYTES_error = 1 + BYTES_OF(RECEIPT_ERROR_FIELDS),
 	BYTES_facts = 2 + RECEIPT_FACTS_BYTES_MAX,
+	BYTES_charges = 2 + RECEIPT_CHARGES_BYTES_MAX,
 	BYTES_checks = 2 + HOOK_REPORTS_BYTES_MAX,
 	BYTES_candidates = 1 + RECEIPT_CANDIDATES_MAX * BYTES_OF(RECEIPT_CANDIDATE_FIELDS),
 	BYTES_attempts = 1 + RECEIPT_ATTEMPTS_MAX * BYTES_OF(RECEIPT_ATTEMPT_FIELDS),
@@ -616,6 +626,24 @@ __attribute__((flatten)) int receipt_decode(struct slice record, struct receipt 
 	receipt->predates_items = d.version < 12;
 	read_receipt_fields(&d, receipt);
 	return d.in.bad || d.in.at != d.in.end ? -EBADMSG : 0;
+}
+
+void receipt_pack_charge(struct packer *p, const struct receipt_charge *charge)
+{
+	struct encoder e = {.out = *p};
+
+	write_charge_fields(&e, charge);
+	*p = e.out;
+}
+
+bool receipt_unpack_charge(struct unpacker *u, struct receipt_charge *charge)
+{
+	struct decoder d = {.in = *u, .version = RECEIPT_VERSION};
+
+	*charge = (struct receipt_charge){0};
+	read_charge_fields(&d, charge);
+	*u = d.in;
+	return !u->bad;
 }
 
 /* Every version begins with its number, the id and the time. */

@@ -6,6 +6,7 @@
 #define STORE_RECEIPT_H
 
 #include "core/clock.h"
+#include "core/pack.h"
 #include "core/text.h"
 #include "store/receipt_fields.h"
 
@@ -14,6 +15,10 @@ int receipt_encode(const struct receipt *receipt, char *record, size_t capacity)
 
 /* 0, or -EBADMSG for bytes that no version of this program wrote; never reads past the record. */
 int receipt_decode(struct slice record, struct receipt *receipt);
+
+/* These code receipt.earlier_charges. False: no valid one is left. */
+void receipt_pack_charge(struct packer *p, const struct receipt_charge *charge);
+bool receipt_unpack_charge(struct unpacker *u, struct receipt_charge *charge);
 
 /* A sum of amounts that stays at the end of the range it would pass: a record may hold any two. */
 static inline int64_t add_nusd(int64_t a, int64_t b)

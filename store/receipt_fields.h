@@ -65,7 +65,7 @@ enum receipt_miss : uint8_t {
 	MISS_COUNT
 };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 23808 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 27904 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048, RECEIPT_ADDRESS_BYTES_MAX = 16, RECEIPT_AGENT_BYTES_MAX = 32 };
 enum { RECEIPT_EXTERNAL_ID_BYTES_MAX = 256 };
 
@@ -102,6 +102,17 @@ struct receipt_attempt {
 	enum receipt_cause cause;
 	uint32_t start; /* receipt_start() */
 	uint64_t latency_ns;
+};
+
+enum { RECEIPT_CHARGES_MAX = 24, RECEIPT_CHARGES_BYTES_MAX = 4000 };
+
+/* What one attempt has cost, and who pays it. The members are those of a receipt. */
+struct receipt_charge {
+	struct slice provider, model, upstream_model, credential, accounts;
+	uint64_t prompt_tokens, completion_tokens, cached_tokens, cache_write_tokens, free_tokens;
+	int64_t provider_cost_nusd, platform_fee_nusd;
+	enum cost_source cost_source;
+	bool hosted, cost_incomplete;
 };
 
 /* What a provider called its error. Each has NULL data unless it is a short identifier, which cannot quote a prompt. */
@@ -176,7 +187,8 @@ struct receipt {
 	struct slice accounts; /* u64 names of the budgets that are counted by a zone or by model (counters.h) */
 	struct slice address;  /* the client's, as 4 or 16 bytes */
 	struct slice agent, personal_key_id;
-	struct slice external_id; /* the application's own id of the call */
+	struct slice earlier_charges; /* a receipt_pack_charge() for each billed attempt before the last: charges.h */
+	struct slice external_id;     /* the application's own id of the call */
 	struct cost_items items;
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
@@ -212,6 +224,7 @@ struct receipt {
 	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
 		"Whether the cost may differ from the provider's bill: a price is missing, or the usage is an estimate.") \
 	STORED(14, presence, r->external_id) \
+	STORED(14, presence, r->earlier_charges) \
 	STORED(1, spare_bits, *r) \
 	FIELD(1, api, r->api, 10, "api", api, "The API.") \
 	FIELD(1, u16, r->status, 12, "status", integer, "The HTTP status; 499 if the client disconnected.") \
@@ -255,7 +268,7 @@ struct receipt {
 	FIELD(1, text, r->model, 41, "execution.model", text, "The last model tried.") \
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
-	FIELD(1, text, r->cache_status, 75, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
+	FIELD(1, text, r->cache_status, 77, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
 	SHOWN(r, 27, "routing.candidates", candidates, "Up to 16 that were tried or skipped.") \
@@ -268,9 +281,9 @@ struct receipt {
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
 	STORED(3, decision, *r) \
-	FIELD(4, u32, r->cache_similarity_ppm, 76, "cache.similarity", ppm_or_null, \
+	FIELD(4, u32, r->cache_similarity_ppm, 78, "cache.similarity", ppm_or_null, \
 		"A semantic hit's closeness, from 0 to 1.") \
-	FIELD(4, i64, r->cache_savings_nusd, 77, "cache.savings_usd", usd, \
+	FIELD(4, i64, r->cache_savings_nusd, 79, "cache.savings_usd", usd, \
 		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user: a token's person, or from a header or the body.") \
@@ -328,6 +341,11 @@ struct receipt {
 	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, "Its first wait for money that other calls had reserved.") \
 	STORED(13, upstream_model, *r) \
 	SHOWN(r->upstream_model, 58, "execution.upstream_model", text, "The provider's name of the last model tried.") \
+	STORED(14, charges, r->earlier_charges) \
+	SHOWN(r, 75, "cost.attempts", charges, \
+		"The billed attempts and then the last one, if it was not the only one billed. They add up to the cost.") \
+	SHOWN(charges_unpriced_count(r), 76, "cost.unpriced_calls", count_or_absent, \
+		"How many attempts count as 0 because their model has no price.") \
 	FIELD(14, external_id, r->external_id, 19, "external_id", text_or_absent, \
 		"The application's own id, cut to 256 bytes: the first of `X-Client-Request-Id`, `x-litellm-call-id`, " \
 		"`metadata.trace_id` and the trace id of `traceparent`.")
@@ -380,6 +398,26 @@ struct receipt {
 	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "Its duration.") \
 	FIELD(12, u32, r->start, 6, "start_ms", start, "Time from request headers to its start.") \
 	FIELD(12, cause, r->cause, 7, "cause", cause, "How the connection failed.")
+
+#define RECEIPT_CHARGE_FIELDS(FIELD, STORED, SHOWN) \
+	FIELD(14, text, r->provider, 0, "provider", text, "Its provider.") \
+	FIELD(14, text, r->model, 1, "model", text, "Its model.") \
+	FIELD(14, text, r->upstream_model, 2, "upstream_model", text, "The provider's name of it.") \
+	FIELD(14, text, r->credential, 3, "credential", text, "Its credential.") \
+	FIELD(14, u64, r->prompt_tokens, 4, "prompt_tokens", integer, "Its part.") \
+	FIELD(14, u64, r->completion_tokens, 5, "completion_tokens", integer, "Its part.") \
+	FIELD(14, u64, r->cached_tokens, 6, "cached_tokens", integer, "Its part.") \
+	FIELD(14, u64, r->cache_write_tokens, 7, "cache_write_tokens", integer, "Its part.") \
+	FIELD(14, u64, r->free_tokens, 8, "free_allowance_used_tokens", integer, "Its part.") \
+	FIELD(14, i64, r->provider_cost_nusd, 9, "provider_cost_usd", usd, "Its part.") \
+	STORED(14, i64, r->platform_fee_nusd) \
+	SHOWN(add_nusd(r->provider_cost_nusd, r->platform_fee_nusd), 10, "total_usd", usd, "Its part.") \
+	SHOWN(charge_is_unpriced(r), 11, "unpriced_calls", count_or_absent, "Its part.") \
+	STORED(14, long_text, r->accounts) \
+	STORED(14, cost_source, r->cost_source) \
+	STORED(14, flag, r->hosted) \
+	STORED(14, flag, r->cost_incomplete) \
+	STORED(14, spare_bits, *r)
 
 #define RECEIPT_TAG_FIELDS(FIELD, STORED, SHOWN) \
 	STORED(1, text, r->name) \

@@ -6,6 +6,7 @@
 
 #include "core/json_write.h"
 #include "store/receipt_reference.h"
+#include "store/charges.h"
 #include "store/savings.h"
 
 static const struct slice api_names[] = {
@@ -305,6 +306,12 @@ FORMAT(integer_or_null, "integer or null", uint64_t value)
 		print_integer(p, path, value);
 }
 
+FORMAT(count_or_absent, "integer or absent", uint64_t value)
+{
+	if (value)
+		print_integer(p, path, value);
+}
+
 FORMAT(ms, "integer", uint64_t time_ns)
 {
 	print_integer(p, path, time_ns / 1000000);
@@ -445,6 +452,7 @@ FORMAT(tags, "object of strings", const struct receipt *r)
 
 DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+DEFINE_OBJECT(charge, struct receipt_charge, RECEIPT_CHARGE_FIELDS)
 DEFINE_OBJECT(line, struct cost_line, RECEIPT_LINE_FIELDS)
 DEFINE_OBJECT(check, struct hook_report, RECEIPT_CHECK_FIELDS)
 DEFINE_OBJECT(wait_object, struct receipt_wait, RECEIPT_WAIT_FIELDS)
@@ -494,6 +502,21 @@ static void print_attempts(struct printer *p, struct slice path, const struct re
 	text_char(print_key(p, path), '[');
 	for (unsigned i = 0; i < r->attempt_count; i++)
 		print_attempt(&r->attempts[i], json_put(p->json, NULL), false);
+	text_char(p->json, ']');
+}
+
+static const struct receipt_format format_charges = {
+	.type = "array or absent", .items = charge_reference, .item_count = COUNT(charge_reference)};
+
+static void print_charges(struct printer *p, struct slice path, const struct receipt *r)
+{
+	struct receipt_charge list[RECEIPT_CHARGES_MAX + 1];
+
+	if (!r->earlier_charges.size)
+		return;
+	text_char(print_key(p, path), '[');
+	for (unsigned i = 0, count = charges_list(r, list); i < count; i++)
+		print_charge(&list[i], json_put(p->json, NULL), false);
 	text_char(p->json, ']');
 }
 

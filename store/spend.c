@@ -119,6 +119,7 @@ static int gather(
 static void subtract(struct counter *rest, const struct counter *part)
 {
 	rest->receipts -= MIN(rest->receipts, part->receipts);
+	rest->unpriced_calls -= MIN(rest->unpriced_calls, part->unpriced_calls);
 	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
 	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
 	rest->spend_nusd -= MIN(rest->spend_nusd, part->spend_nusd);
@@ -316,7 +317,7 @@ static int count_calls_once(struct kv *kv, const struct store_query *query, stru
 	}
 	rc = spend_totals_read(kv, &same_days, SLICE_NONE, add_to_sum, &overlap);
 #define ONCE(figure) .figure = total->figure - MIN(total->figure, overlap.figure)
-	*total = (struct counter){ONCE(receipts), ONCE(prompt_tokens), ONCE(completion_tokens), ONCE(spend_nusd),
+	*total = (struct counter){ONCE(receipts), ONCE(prompt_tokens), ONCE(completion_tokens), ONCE(spend_nusd), ONCE(unpriced_calls),
 		.savings = total->savings};
 	savings_subtract(&total->savings, &overlap.savings);
 	return rc;

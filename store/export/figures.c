@@ -26,6 +26,7 @@ const struct figure_traits figure_traits[FIGURE_COUNT] = {
 	[FIGURE_CACHE_WRITE_TOKENS] = {"cache_write_tokens", false, AT(cache_write_tokens),
 		"execution_tokens_cache_write"},
 	[FIGURE_MISS] = {"prompt_cache_miss_usd", true, AT(miss_nusd), "prompt_cache_miss_usd"},
+	[FIGURE_UNPRICED] = {"unpriced_calls", false, AT(counter.unpriced_calls), "cost_unpriced_calls"},
 };
 
 int64_t *figure_in(struct figure_sums *sums, enum figure figure)
@@ -88,6 +89,9 @@ void figures_negate(struct figure_sums *sums)
 
 void figures_print(const struct figure_sums *sums, uint32_t set, bool csv, struct text *text)
 {
+	if (!csv)
+		set = (set & ~FIGURES_OF_UNPRICED) |
+		      (set >> FIGURE_SPEND & 1 && sums->counter.unpriced_calls ? FIGURES_OF_UNPRICED : 0);
 	for (; set; set &= set - 1) {
 		enum figure figure = (enum figure)__builtin_ctz(set);
 

@@ -21,6 +21,7 @@ enum figure {
 	FIGURE_CACHED_TOKENS,
 	FIGURE_CACHE_WRITE_TOKENS,
 	FIGURE_MISS,
+	FIGURE_UNPRICED,
 	FIGURE_COUNT
 };
 
@@ -28,6 +29,7 @@ enum figure {
 enum {
 	FIGURES_OF_SPEND = (2 << FIGURE_SAVINGS) - 1,
 	FIGURES_OF_CACHE = 1 << FIGURE_CACHED_TOKENS | 1 << FIGURE_CACHE_WRITE_TOKENS | 1 << FIGURE_MISS,
+	FIGURES_OF_UNPRICED = 1 << FIGURE_UNPRICED, /* the last column of a CSV */
 };
 
 struct figure_sums {
@@ -52,7 +54,7 @@ bool figures_read(struct figure_sums *sums, uint32_t *set, struct slice name, st
 void figures_add(struct figure_sums *sum, const struct figure_sums *more); /* stays at the end of the range */
 void figures_negate(struct figure_sums *sums);
 
-/* Both put commas only between the figures. */
+/* Both put commas only between the figures. In JSON, the calls without a price follow the spend if there are any. */
 void figures_print(const struct figure_sums *sums, uint32_t set, bool csv, struct text *text);
 void figures_print_csv_head(uint32_t set, struct text *csv);
 

@@ -1,6 +1,7 @@
 #include "store/export/receipt_csv.h"
 
 #include "core/clock.h"
+#include "store/charges.h"
 #include "store/savings.h"
 
 /* The columns between request_id and the two names. */
@@ -49,7 +50,8 @@
 	COLUMN("provider_request_id", csv_text, r->provider_request_id)                                                \
 	COLUMN("user_name", csv_text, r->user_name)                                                                    \
 	COLUMN("upstream_model", csv_text, r->upstream_model)                                                          \
-	COLUMN("external_id", csv_text, r->external_id)
+	COLUMN("external_id", csv_text, r->external_id)                                                                \
+	COLUMN("attempts_usd", print_attempts, r)
 
 static void print_boolean(struct text *csv, bool value)
 {
@@ -75,6 +77,20 @@ static void print_tags(struct text *csv, const struct receipt *receipt)
 	for (unsigned i = 0; i < receipt->tag_count; i++)
 		text_append(&tags, i ? "," : "", receipt->tags[i].name, "=", receipt->tags[i].value);
 	csv_text(csv, text_slice(&tags));
+}
+
+/* A row has the whole cost under the last provider. This says how it splits, as PROVIDER=USD for each attempt. */
+static void print_attempts(struct text *csv, const struct receipt *receipt)
+{
+	struct receipt_charge list[RECEIPT_CHARGES_MAX + 1];
+	unsigned count = receipt->earlier_charges.size ? charges_list(receipt, list) : 0;
+	LOCAL_TEXT(cell, 2 * RECEIPT_CHARGES_BYTES_MAX);
+
+	for (unsigned i = 0; i < count; i++) {
+		text_append(&cell, i ? ";" : "", list[i].provider, "=");
+		text_usd(&cell, add_nusd(list[i].provider_cost_nusd, list[i].platform_fee_nusd));
+	}
+	csv_text(csv, text_slice(&cell));
 }
 
 void receipt_csv_head(struct text *csv)

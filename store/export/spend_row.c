@@ -52,7 +52,8 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 	figures_print_csv_head(FIGURES_OF_SPEND, csv);
 	text_string(csv, spend_has_key(query->dimension) ? ",key_name" : "");
 	text_string(csv, spend_has_user_names(query) ? ",user_name" : "");
-	text_string(csv, names_teams(query) ? ",team_name" : "");
+	text_string(csv, names_teams(query) ? ",team_name," : ",");
+	figures_print_csv_head(FIGURES_OF_UNPRICED, csv);
 }
 
 void spend_print_figures(const struct counter *counter, bool csv, struct text *text)
@@ -141,5 +142,8 @@ void spend_print_row(
 		print_split_user_name(query, parts, name, text);
 	if (csv && names_teams(query))
 		csv_add_name(text, query->namer, spend_first_two(parts));
-	text_string(text, csv ? "" : "}");
+	if (csv)
+		text_append(text, ",", counter->unpriced_calls);
+	else
+		text_char(text, '}');
 }

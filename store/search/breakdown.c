@@ -23,7 +23,7 @@ struct breakdown {
 	struct group *sums; /* indexed by the name's number minus one */
 	size_t sum_count, sum_capacity;
 	struct figure_sums total;
-	const struct column *prompt, *completion, *cost, *cached, *cache_write, *miss;
+	const struct column *prompt, *completion, *cost, *cached, *cache_write, *miss, *requests, *unpriced;
 	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
 	const struct column *workspace;
 	const struct column *wall, *place; /* NULL unless the sums are of runs */
@@ -66,7 +66,8 @@ static inline void add_row(const struct breakdown *breakdown, size_t row, struct
 	figures->cached_tokens += breakdown->cached->values[row];
 	figures->cache_write_tokens += breakdown->cache_write->values[row];
 	figures->miss_nusd = add_nusd(figures->miss_nusd, (int64_t)breakdown->miss->values[row]);
-	sum->receipts++;
+	sum->receipts += breakdown->requests->values[row];
+	sum->unpriced_calls += breakdown->unpriced->values[row];
 	sum->prompt_tokens += breakdown->prompt->values[row];
 	sum->completion_tokens += breakdown->completion->values[row];
 	sum->spend_nusd = add_nusd(sum->spend_nusd, (int64_t)breakdown->cost->values[row]);
@@ -174,6 +175,8 @@ static int take(struct search *search)
 	struct figure_sums total = breakdown->total;
 	int rc;
 
+	breakdown->requests = search_column(search, COLUMN_REQUESTS);
+	breakdown->unpriced = search_column(search, COLUMN_UNPRICED_CALLS);
 	breakdown->prompt = search_column(search, COLUMN_PROMPT_TOKENS);
 	breakdown->completion = search_column(search, COLUMN_COMPLETION_TOKENS);
 	breakdown->cost = search_column(search, COLUMN_COST_NUSD);
@@ -259,7 +262,7 @@ void breakdown_print_csv_head_end(bool has_keys, bool has_users, struct text *cs
 {
 	figures_print_csv_head(FIGURES_OF_SPEND, csv);
 	text_append(csv, has_keys ? ",key_name" : "", has_users ? ",user_name," : ",");
-	figures_print_csv_head(FIGURES_OF_CACHE, csv);
+	figures_print_csv_head(FIGURES_OF_CACHE | FIGURES_OF_UNPRICED, csv);
 	text_literal(csv, "\r\n");
 }
 
@@ -331,7 +334,7 @@ static void print_group(
 	else if (has_dimension(query, DIMENSION_USER))
 		user_name_print(names_at(sums->labels, group->label), csv, text);
 	text_char(text, ',');
-	figures_print(&group->sum, FIGURES_OF_CACHE, csv, text);
+	figures_print(&group->sum, FIGURES_OF_CACHE | (csv ? FIGURES_OF_UNPRICED : 0), csv, text);
 	if (query->of_runs)
 		print_first_call(query, sums->kv, group->first_place, text);
 	text_string(text, csv ? "\r\n" : "}");

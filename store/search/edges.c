@@ -113,7 +113,8 @@ int edges_add(struct edges *edges, enum counter_dimension dimension, struct slic
 
 static struct counter call_at(const struct column *const *columns, size_t row)
 {
-	struct counter call = {.receipts = 1,
+	struct counter call = {.receipts = columns[COLUMN_REQUESTS]->values[row],
+		.unpriced_calls = columns[COLUMN_UNPRICED_CALLS]->values[row],
 		.prompt_tokens = columns[COLUMN_PROMPT_TOKENS]->values[row],
 		.completion_tokens = columns[COLUMN_COMPLETION_TOKENS]->values[row],
 		.spend_nusd = (int64_t)columns[COLUMN_COST_NUSD]->values[row]};
@@ -262,7 +263,8 @@ static int take(struct search *search)
 		for (struct cut_day *day = summing->days; day < summing->days + summing->day_count; day++) {
 			if (wall_ns < day->start_ns || wall_ns - day->start_ns >= NS_PER_DAY)
 				continue;
-			day->missing -= day->missing > 0; /* a day that still runs has more by now */
+			/* A day that still runs has more by now. */
+			day->missing -= MIN(day->missing, summing->columns[COLUMN_REQUESTS]->values[row]);
 			if (wall_ns >= summing->since_ns && wall_ns < summing->until_ns)
 				rc = edges_add_call(summing->edges, search, summing->columns, row);
 		}

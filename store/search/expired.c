@@ -119,6 +119,8 @@ int expired_end_walk(struct search *search)
 
 static int count_receipts(struct search *search)
 {
+	if (search_keep_requests(search) < 0)
+		return search->error;
 	for (size_t row = 0; row < search->segment.rows; row++)
 		search->expired.unmet -= search->matches[row] && search->expired.unmet;
 	return 0;

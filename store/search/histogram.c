@@ -31,7 +31,7 @@ static int take(struct search *search)
 	const struct column *times;
 	uint32_t requests = 0, errors = 0;
 	uint8_t is_error[SEGMENT_ROWS_MAX];
-	int rc = search_mark_errors(search, is_error);
+	int rc = search_keep_requests(search) ?: search_mark_errors(search, is_error);
 
 	if (rc < 0)
 		return rc;

@@ -132,7 +132,7 @@ static int take(struct search *search)
 
 	latency->latencies = search_column(search, COLUMN_LATENCY_MS);
 	latency->first_tokens = search_column(search, COLUMN_FIRST_TOKEN);
-	rc = search_mark_errors(search, latency->failed);
+	rc = search_keep_requests(search) ?: search_mark_errors(search, latency->failed);
 	for (unsigned pass = 0; rc == 0 && pass < passes; pass++)
 		rc = add_pass(search, pass);
 	return rc < 0 || latency->stage == COUNTS_ALL ? rc : count_on_if_full(search, time_total(search));

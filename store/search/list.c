@@ -134,7 +134,7 @@ static int take(struct search *search)
 			    *places = search_column(search, COLUMN_PLACE);
 	struct listing *list = search->state;
 
-	if (!times || !places)
+	if (!times || !places || search_keep_requests(search) < 0)
 		return search->error;
 	search->query->last_block = MAX(search->query->last_block, search->segment.last_block);
 	for (uint32_t i = search->segment.rows; i--;) {

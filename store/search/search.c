@@ -73,6 +73,22 @@ static bool keep_between(struct search *search, unsigned number, uint64_t least,
 	return any_match(search);
 }
 
+int search_keep_requests(struct search *search)
+{
+	keep_between(search, COLUMN_REQUESTS, 1, 1);
+	return search->error;
+}
+
+static bool keep_dearer(struct search *search, uint64_t least_nusd)
+{
+	const struct column *own = search_column(search, COLUMN_COST_NUSD);
+	const struct column *others = search_column(search, COLUMN_OTHERS_NUSD);
+
+	for (uint32_t i = 0, rows = search->segment.rows; own && others && i < rows; i++)
+		search->matches[i] &= own->values[i] + others->values[i] >= least_nusd;
+	return any_match(search);
+}
+
 static void mark_name(const struct column *column, struct slice name, size_t rows, uint8_t *restrict marks)
 {
 	uint32_t number = 0;
@@ -168,7 +184,7 @@ static bool apply_filter(struct search *search)
 	if (left && filter->min_latency_ms)
 		left = keep_between(search, COLUMN_LATENCY_MS, filter->min_latency_ms, UINT64_MAX);
 	if (left && filter->min_cost_nusd)
-		left = keep_between(search, COLUMN_COST_NUSD, filter->min_cost_nusd, UINT64_MAX);
+		left = keep_dearer(search, filter->min_cost_nusd);
 	if (left && (search->segment.oldest_ns < filter->since_ns || search->segment.newest_ns > last_ns))
 		left = keep_between(search, COLUMN_WALL_NS, filter->since_ns, last_ns);
 	return left;

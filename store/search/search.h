@@ -38,6 +38,9 @@ const struct column *search_column(struct search *search, unsigned number);
  */
 int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_MAX]);
 
+/* Leaves one match for each request, by dropping those of its earlier attempts. 0, or search->error. */
+int search_keep_requests(struct search *search);
+
 struct summary;
 
 struct collector {

@@ -6,6 +6,7 @@
  *   's' version last_block first_block rows column ->  varint count and each name (varint size, bytes), then u64 base,
  *                                                      u8 width, and for each row its value less the base
  *
+ * A receipt has a row for each of its parts (store/charges.h), and a block has at most BLOCK_RECEIPTS_MAX rows.
  * A dimension's values are numbers of its names. COLUMN_BLOOM is a Bloom filter over all names and external
  * ids instead. Receipts only ever leave a block, so a column's key decides its content.
  */
@@ -35,7 +36,10 @@ enum {
 	COLUMN_CACHED_TOKENS,
 	COLUMN_CACHE_WRITE_TOKENS,
 	COLUMN_MISS_NUSD,
+	COLUMN_OTHERS_NUSD, /* what the other attempts of its request have cost */
 	COLUMN_PROMPT_TOKENS,
+	COLUMN_REQUESTS, /* 1 for a request's last attempt, else 0 */
+	COLUMN_UNPRICED_CALLS,
 	COLUMN_COMPLETION_TOKENS,
 	COLUMN_COST_NUSD,
 	COLUMN_SAVINGS_NUSD, /* one for each part */

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "core/clock.h"
+#include "store/charges.h"
 
 enum {
 	NAMES_BYTES = 1 << 20, /* clients choose tags, so a segment also ends by size */
@@ -49,13 +50,28 @@ bool segment_builder_is_full(const struct segment_builder *builder)
 	return builder->segment.rows >= SEGMENT_ROWS || bytes >= NAMES_BYTES;
 }
 
-static int add_row(struct segment_builder *builder, const struct receipt *receipt, uint64_t place)
+struct adding {
+	struct segment_builder *builder;
+	struct receipt_filter filter; /* without the least cost, which is that of a whole request */
+	bool has_filter;
+	uint64_t place;
+	int64_t whole_nusd;
+};
+
+static int add_row(void *context, const struct receipt *receipt, bool is_last)
 {
+	const struct adding *adding = context;
+	struct segment_builder *builder = adding->builder;
 	struct segment *segment = &builder->segment;
 	const struct savings savings = receipt_savings(receipt);
 	char memory[DIMENSION_VALUE_BYTES];
-	uint32_t row = segment->rows++;
+	const uint32_t row = segment->rows;
 
+	if (adding->has_filter && !filter_matches(&adding->filter, receipt))
+		return 0;
+	if (row == SEGMENT_ROWS_MAX)
+		return -EBADMSG;
+	segment->rows++;
 	for (; segment->tag_columns < receipt->tag_count; segment->tag_columns++)
 		memset(builder->values[DIMENSION_TAG + segment->tag_columns], 0, row * sizeof(uint64_t));
 	for (unsigned column = 0; column < DIMENSION_TAG + segment->tag_columns; column++) {
@@ -66,7 +82,10 @@ static int add_row(struct segment_builder *builder, const struct receipt *receip
 		builder->values[column][row] = (uint64_t)number;
 	}
 	builder->values[COLUMN_WALL_NS][row] = receipt->wall_ns;
-	builder->values[COLUMN_PLACE][row] = place;
+	builder->values[COLUMN_PLACE][row] = adding->place;
+	builder->values[COLUMN_REQUESTS][row] = is_last;
+	builder->values[COLUMN_UNPRICED_CALLS][row] = receipt->cost_incomplete ? charges_unpriced_count(receipt) : 0;
+	builder->values[COLUMN_OTHERS_NUSD][row] = (uint64_t)adding->whole_nusd - (uint64_t)receipt_total_nusd(receipt);
 	builder->values[COLUMN_EXTERNAL_ID][row] = segment_hash_id(receipt->external_id);
 	builder->values[COLUMN_LATENCY_MS][row] = receipt->latency_ns / NS_PER_MS;
 	builder->values[COLUMN_FIRST_TOKEN][row] = receipt->ttft_ns ? receipt->ttft_ns / NS_PER_MS + 1 : 0;
@@ -89,14 +108,23 @@ int segment_builder_add(
 	uint64_t block = block_of_key(kv_walk_key(walk));
 	struct block_view view;
 	struct receipt receipt;
+	struct adding adding = {.builder = builder, .has_filter = filter};
 	int rc = block_view_open(&view, kv_walk_value(walk));
 
-	if (rc < 0 || view.count > SEGMENT_ROWS_MAX - builder->segment.rows)
+	if (rc < 0)
 		return -EBADMSG;
+	if (filter)
+		adding.filter = *filter;
+	adding.filter.min_cost_nusd = 0;
 	builder->segment.committed_ns = MAX(builder->segment.committed_ns, view.committed_ns);
-	for (uint32_t i = 0; rc == 0 && i < view.count; i++)
-		if (block_read_receipt(&view, i, &receipt) && (!filter || filter_matches(filter, &receipt)))
-			rc = add_row(builder, &receipt, block << PLACE_INDEX_BITS | i);
+	for (uint32_t i = 0; rc == 0 && i < view.count; i++) {
+		if (!block_read_receipt(&view, i, &receipt))
+			continue;
+		adding.place = block << PLACE_INDEX_BITS | i;
+		adding.whole_nusd = receipt_total_nusd(&receipt);
+		if (!filter || (uint64_t)adding.whole_nusd >= filter->min_cost_nusd)
+			rc = charges_each(&receipt, add_row, &adding);
+	}
 	return rc < 0 ? rc : BLOCK_WORK + (int)view.count;
 }
 

@@ -233,7 +233,7 @@ static int take(struct search *search)
 
 		if (!search->matches[row])
 			continue;
-		share->missing -= share->missing > 0;
+		share->missing -= MIN(share->missing, share->columns[COLUMN_REQUESTS]->values[row]);
 		if (wall_ns >= share->since_ns && wall_ns < share->until_ns && is_wanted(search, row))
 			rc = edges_add_call(share->sums, search, share->columns, row);
 	}

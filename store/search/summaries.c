@@ -11,6 +11,7 @@
 #include "core/array.h"
 #include "core/civil.h"
 #include "core/clock.h"
+#include "store/charges.h"
 #include "store/spend.h"
 
 enum {
@@ -19,7 +20,8 @@ enum {
 	NAME_PARTS = 7,
 	KEY_BYTES = HEAD_BYTES + (NAME_PARTS + RECEIPT_TAGS_MAX) * DIMENSION_VALUE_BYTES,
 	ROW_BYTES = 1024, /* a longer key counts as several rows */
-	STORED_FIGURES = (FIGURES_OF_SPEND | FIGURES_OF_CACHE | 1 << FIGURE_ERRORS) & ~(1 << FIGURE_SAVINGS),
+	STORED_FIGURES = (FIGURES_OF_SPEND | FIGURES_OF_CACHE | FIGURES_OF_UNPRICED | 1 << FIGURE_ERRORS) &
+			 ~(1 << FIGURE_SAVINGS),
 	WHOLE_DAY = 255,
 	ROWS_A_DAY = SPEND_ROWS_MAX, /* of each kind, for a workspace; clients choose tags and users */
 	REMOVALS_A_STEP = 2048,
@@ -48,7 +50,7 @@ static int read_sum(struct slice value, struct summary_sum *sum)
 	*sum = (struct summary_sum){.first_ns = unpack_varint(&u)};
 	sum->last_ns = sum->first_ns + unpack_varint(&u);
 	for (enum figure figure = 0; figure < FIGURE_COUNT; figure++)
-		if (STORED_FIGURES >> figure & 1)
+		if (STORED_FIGURES >> figure & 1 && (figure != FIGURE_UNPRICED || unpack_has_more(&u)))
 			*figure_in(&sum->figures, figure) = unpack_signed(&u);
 	return u.bad ? -EBADMSG : 0;
 }
@@ -68,7 +70,7 @@ static void put_sum(struct kv *kv, struct kv_batch *batch, struct slice key, str
 
 static void add_sum(struct summary_sum *sum, const struct summary_sum *more)
 {
-	sum->first_ns = sum->figures.counter.receipts ? MIN(sum->first_ns, more->first_ns) : more->first_ns;
+	sum->first_ns = sum->last_ns ? MIN(sum->first_ns, more->first_ns) : more->first_ns;
 	sum->last_ns = MAX(sum->last_ns, more->last_ns);
 	figures_add(&sum->figures, &more->figures);
 }
@@ -96,15 +98,16 @@ static struct summary_sum *sum_at(struct summaries *summaries, struct slice key)
 	return &summaries->sums[number - 1];
 }
 
-static void add(struct summaries *summaries, const struct receipt *receipt, enum kind kind, uint8_t quarter,
-	const enum dimension *parts, unsigned count)
+static void add(struct summaries *summaries, const struct receipt *receipt, bool is_last, enum kind kind,
+	uint8_t quarter, const enum dimension *parts, unsigned count)
 {
-	const struct summary_sum call = {{.counter = {.receipts = 1,
+	const struct summary_sum call = {{.counter = {.receipts = is_last,
+						  .unpriced_calls = charges_unpriced_count(receipt),
 						  .prompt_tokens = receipt->prompt_tokens,
 						  .completion_tokens = receipt->completion_tokens,
 						  .spend_nusd = receipt_total_nusd(receipt),
 						  .savings = receipt_savings(receipt)},
-						 .errors = receipt->status >= 400,
+						 .errors = is_last && receipt->status >= 400,
 						 .cached_tokens = receipt->cached_tokens,
 						 .cache_write_tokens = receipt->cache_write_tokens,
 						 .miss_nusd = receipt->miss_nusd},
@@ -128,21 +131,26 @@ static void add(struct summaries *summaries, const struct receipt *receipt, enum
 		add_sum(sum, &call);
 }
 
-void summaries_add(struct summaries *summaries, const struct receipt *receipt, uint64_t now_ns)
+static int add_attempt(void *summaries, const struct receipt *receipt, bool is_last)
 {
 	uint32_t day = (uint32_t)(receipt->wall_ns / NS_PER_DAY);
 	uint8_t quarter = borders_month(day) ? (uint8_t)(receipt->wall_ns % NS_PER_DAY / QUARTER_NS) : WHOLE_DAY;
 	enum dimension parts[NAME_PARTS + RECEIPT_TAGS_MAX];
 
-	if (day + SUMMARY_DAYS < now_ns / NS_PER_DAY)
-		return;
 	for (unsigned i = 0; i < NAME_PARTS + receipt->tag_count; i++)
 		parts[i] = i < NAME_PARTS ? name_parts[i] : DIMENSION_TAG + i - NAME_PARTS;
-	add(summaries, receipt, KIND_CALLS, quarter, parts, NAME_PARTS);
-	add(summaries, receipt, KIND_SPLIT, quarter, parts, NAME_PARTS + receipt->tag_count);
+	add(summaries, receipt, is_last, KIND_CALLS, quarter, parts, NAME_PARTS);
+	add(summaries, receipt, is_last, KIND_SPLIT, quarter, parts, NAME_PARTS + receipt->tag_count);
 	for (unsigned i = 0; quarter != WHOLE_DAY && i < receipt->tag_count; i++)
-		add(summaries, receipt, KIND_TAGS, quarter, (enum dimension[]){DIMENSION_WORKSPACE, DIMENSION_TAG + i},
-			2);
+		add(summaries, receipt, is_last, KIND_TAGS, quarter,
+			(enum dimension[]){DIMENSION_WORKSPACE, DIMENSION_TAG + i}, 2);
+	return 0;
+}
+
+void summaries_add(struct summaries *summaries, const struct receipt *receipt, uint64_t now_ns)
+{
+	if (receipt->wall_ns / NS_PER_DAY + SUMMARY_DAYS >= now_ns / NS_PER_DAY)
+		charges_each(receipt, add_attempt, summaries);
 }
 
 /* Counts a new row in `counts`, whose `receipts` stand for rows. Returns whether it has room, or -errno. */

@@ -253,7 +253,7 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 		if (has_users)
 			user_name_print(row.user_name, true, out);
 		text_char(out, ',');
-		figures_print(&row.figures, FIGURES_OF_CACHE, true, out);
+		figures_print(&row.figures, FIGURES_OF_CACHE | FIGURES_OF_UNPRICED, true, out);
 		text_literal(out, "\r\n");
 	}
 }

@@ -292,6 +292,8 @@ static void write_sum(struct fanout *fanout, const struct sum_row *first)
 		user_name_print(sum.user_name, true, &fanout->out);
 	if (csv && fanout->names_teams)
 		csv_add_name(&fanout->out, admin_team_namer(fanout->request), spend_first_two(sum.order));
+	if (csv)
+		text_append(&fanout->out, ",", sum.figures.counter.unpriced_calls);
 	text_string(&fanout->out, csv ? "\r\n" : "}\n");
 	add_line(fanout, text_slice(&fanout->out));
 }

@@ -4,7 +4,8 @@
 #include <errno.h>
 #include <sys/param.h>
 
-enum { FIGURES = 4 + SAVINGS_PARTS, FIGURES_BYTES_MAX = FIGURES * PACK_VARINT_BYTES_MAX };
+enum { FIRST_SAVINGS = 4, UNPRICED = FIRST_SAVINGS + SAVINGS_PARTS };
+enum { FIGURES = UNPRICED + 1, FIGURES_BYTES_MAX = FIGURES * PACK_VARINT_BYTES_MAX };
 enum { ROW_BYTES_MAX = COUNTER_KEY_BYTES_MAX + FIGURES_BYTES_MAX + 2 * PACK_VARINT_BYTES_MAX };
 enum { WORKSPACE_BYTES_LEAST = 4096 };
 
@@ -53,12 +54,12 @@ void day_totals_write(const struct day_totals *day_totals, uint32_t dimensions, 
 static void write_row(struct packer *writer, struct slice name, const struct counter *counter)
 {
 	int64_t figures[FIGURES] = {(int64_t)counter->receipts, counter->spend_nusd, (int64_t)counter->prompt_tokens,
-		(int64_t)counter->completion_tokens};
+		(int64_t)counter->completion_tokens, [UNPRICED] = (int64_t)counter->unpriced_calls};
 	char bytes[FIGURES_BYTES_MAX];
 	struct packer value = PACKER(bytes);
 	unsigned count = FIGURES;
 
-	memcpy(&figures[FIGURES - SAVINGS_PARTS], counter->savings.nusd, sizeof(counter->savings.nusd));
+	memcpy(&figures[FIRST_SAVINGS], counter->savings.nusd, sizeof(counter->savings.nusd));
 	while (count && !figures[count - 1])
 		count--;
 	for (unsigned i = 0; i < count; i++)
@@ -78,8 +79,9 @@ static struct counter read_figures(struct slice bytes)
 	counter = (struct counter){.receipts = (uint64_t)figures[0],
 		.spend_nusd = figures[1],
 		.prompt_tokens = (uint64_t)figures[2],
-		.completion_tokens = (uint64_t)figures[3]};
-	memcpy(counter.savings.nusd, &figures[FIGURES - SAVINGS_PARTS], sizeof(counter.savings.nusd));
+		.completion_tokens = (uint64_t)figures[3],
+		.unpriced_calls = (uint64_t)figures[UNPRICED]};
+	memcpy(counter.savings.nusd, &figures[FIRST_SAVINGS], sizeof(counter.savings.nusd));
 	return counter;
 }
 
@@ -242,6 +244,7 @@ struct day_totals day_totals_changes(const struct day_totals *base, const struct
 void counter_subtract(struct counter *rest, const struct counter *part)
 {
 	rest->receipts -= part->receipts;
+	rest->unpriced_calls -= part->unpriced_calls;
 	rest->prompt_tokens -= part->prompt_tokens;
 	rest->completion_tokens -= part->completion_tokens;
 	rest->spend_nusd = (int64_t)((uint64_t)rest->spend_nusd - (uint64_t)part->spend_nusd);
@@ -262,11 +265,12 @@ static struct counter latest(struct cursor *base, struct cursor *changes, struct
 static bool keep_excess(struct counter *counter, struct counter counted)
 {
 	counted.receipts = MIN(counted.receipts, counter->receipts);
+	counted.unpriced_calls = MIN(counted.unpriced_calls, counter->unpriced_calls);
 	counted.prompt_tokens = MIN(counted.prompt_tokens, counter->prompt_tokens);
 	counted.completion_tokens = MIN(counted.completion_tokens, counter->completion_tokens);
 	counted.spend_nusd = MIN(counted.spend_nusd, counter->spend_nusd);
 	counter_subtract(counter, &counted);
-	return counter->receipts || counter->spend_nusd;
+	return counter->receipts || counter->spend_nusd || counter->unpriced_calls;
 }
 
 int node_day_each(

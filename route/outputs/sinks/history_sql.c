@@ -362,27 +362,82 @@ static void add_tag_rows(struct sql *sql, const struct store_query *query, unsig
 	text_format(&sql->text, ") AS place%u", name);
 }
 
+/* In these, the attempts of a request may differ. Each is a member of `cost.attempts`, and a column of `execution`. */
+static const enum dimension payers[] = {DIMENSION_PROVIDER, DIMENSION_MODEL, DIMENSION_CREDENTIAL};
+
+static bool tells_attempts_apart(
+	const struct store_query *query, const struct receipt_filter *filter, const enum dimension *by)
+{
+	bool does = false;
+
+	for (size_t i = 0; i < countof(payers); i++)
+		does |= filter->equals[payers[i]].data || by[0] == payers[i] || by[1] == payers[i] ||
+			query->then == payers[i];
+	return does && (query->kind == STORE_QUERY_SPEND || query->kind == STORE_QUERY_BREAKDOWN);
+}
+
+/* Adds the table with a row for each attempt, as store/charges.h splits a receipt. Leaves `filter` with the payers. */
+static void add_attempt_rows(struct sql *sql, struct receipt_filter *filter)
+{
+	constexpr uint32_t parts = 1 << FIGURE_PROMPT_TOKENS | 1 << FIGURE_COMPLETION_TOKENS |
+				   1 << FIGURE_CACHED_TOKENS | 1 << FIGURE_CACHE_WRITE_TOKENS | 1 << FIGURE_UNPRICED;
+	struct receipt_filter whole = *filter;
+
+	*filter = (struct receipt_filter){0};
+	text_literal(&sql->text, " FROM (SELECT * REPLACE (");
+	for (size_t i = 0; i < countof(payers); i++) {
+		const char *name = dimension_names[payers[i]];
+
+		text_format(&sql->text, "if(n = 0, execution_%s, JSONExtractString(a, '%s')) AS execution_%s, ", name,
+			name, name);
+		filter->equals[payers[i]] = whole.equals[payers[i]];
+		whole.equals[payers[i]] = SLICE_NONE;
+	}
+	for (enum figure figure = 0; figure < FIGURE_COUNT; figure++) {
+		const struct figure_traits *traits = &figure_traits[figure];
+
+		if (parts >> figure & 1)
+			text_format(&sql->text, "if(n = 0, %s, JSONExtractUInt(a, '%s')) AS %s, ", traits->column,
+				traits->name, traits->column);
+		else if (traits->column && figure != FIGURE_SPEND)
+			text_format(&sql->text, "%s * is_last AS %s, ", traits->column, traits->column);
+	}
+	sql_add(sql,
+		"if(n = 0, cost_total_usd, toDecimal128OrZero(JSONExtractRaw(a, 'total_usd'), 9)) AS cost_total_usd) "
+		"FROM (SELECT *, a, n, n = JSONLength(cost_attempts) AS is_last FROM @ FINAL LEFT ARRAY JOIN "
+		"JSONExtractArrayRaw(cost_attempts) AS a, arrayEnumerate(JSONExtractArrayRaw(cost_attempts)) AS n",
+		SLICE_NONE);
+	add_where(sql, &whole);
+	text_literal(&sql->text, "))");
+}
+
 /* FINAL counts a receipt once, also before ClickHouse has merged its copies. */
 static void write_groups(struct sql *sql, const struct store_query *query, const struct receipt_filter *filter)
 {
 	const struct total_name *total = &total_names[query->dimension];
 	enum dimension by[HISTORY_DAY] = {query->by, query->then, DIMENSION_NONE};
+	struct receipt_filter rest = *filter;
+	bool by_attempt;
 
 	if (query->kind == STORE_QUERY_SPEND)
 		memcpy(by, (enum dimension[]){total->first, total->second, DIMENSION_WORKSPACE}, sizeof(by));
 	else if (query->kind == STORE_QUERY_HISTOGRAM)
 		by[HISTORY_FIRST] = by[HISTORY_SECOND] = DIMENSION_NONE;
+	by_attempt = tells_attempts_apart(query, filter, by);
 	text_literal(&sql->text, "SELECT ");
 	add_names(sql, query, by);
-	text_format(&sql->text, "%s AND %s AS in_total, count(), ", by[0] == DIMENSION_TAG ? "place0 <= 1" : "true",
-		by[1] == DIMENSION_TAG ? "place1 <= 1" : "true");
+	text_format(&sql->text, "%s AND %s AS in_total, %s, ", by[0] == DIMENSION_TAG ? "place0 <= 1" : "true",
+		by[1] == DIMENSION_TAG ? "place1 <= 1" : "true", by_attempt ? "countIf(is_last)" : "count()");
 	add_figures(&sql->text, query->kind,
 		by[0] == DIMENSION_USER || by[1] == DIMENSION_USER || query->then == DIMENSION_USER);
-	sql_add(sql, " FROM @ FINAL", SLICE_NONE);
+	if (by_attempt)
+		add_attempt_rows(sql, &rest);
+	else
+		sql_add(sql, " FROM @ FINAL", SLICE_NONE);
 	for (unsigned i = 0; i < HISTORY_DAY; i++)
 		if (by[i] == DIMENSION_TAG)
 			add_tag_rows(sql, query, i);
-	add_where(sql, filter);
+	add_where(sql, &rest);
 	text_literal(&sql->text, " GROUP BY name0, name1, name2, name3, in_total FORMAT RowBinary");
 	text_format(&sql->parameters, "&do_not_merge_across_partitions_select_final=1&max_rows_to_group_by=%d",
 		SPEND_ROWS_MAX);

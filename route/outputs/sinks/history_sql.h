@@ -37,7 +37,8 @@ void history_write_query(struct sql *sql, const struct store_query *query, const
 
 static inline bool history_sums(enum store_query_kind kind, enum figure figure)
 {
-	return figure_traits[figure].column && (kind == STORE_QUERY_BREAKDOWN || FIGURES_OF_SPEND >> figure & 1);
+	return figure_traits[figure].column &&
+	       (kind == STORE_QUERY_BREAKDOWN || (FIGURES_OF_SPEND | FIGURES_OF_UNPRICED) >> figure & 1);
 }
 
 /*

@@ -119,9 +119,10 @@ static const char *column_type(const struct reference_row *field)
 {
 	static const struct {
 		const char *json, *column;
-	} types[] = {{"boolean", "Bool"}, {"integer", COUNT}, {"integer or null", "Nullable(UInt64)"},
-		{"number", "Decimal(19, 9)"}, {"number or null", "Nullable(Decimal(19, 9))"},
-		{"object of integers", "Map(" NAME ", UInt64)"}, {"object of strings", "Map(" NAME ", String)"}};
+	} types[] = {{"boolean", "Bool"}, {"integer", COUNT}, {"integer or absent", COUNT},
+		{"integer or null", "Nullable(UInt64)"}, {"number", "Decimal(19, 9)"},
+		{"number or null", "Nullable(Decimal(19, 9))"}, {"object of integers", "Map(" NAME ", UInt64)"},
+		{"object of strings", "Map(" NAME ", String)"}};
 
 	for (size_t i = 0; i < countof(types); i++)
 		if (strcmp(field->format->type, types[i].json) == 0)

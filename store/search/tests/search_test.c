@@ -18,6 +18,7 @@
 #include "store/tests/receipts.h"
 
 enum { SEED = 7, RECEIPTS = 3 * SEGMENT_ROWS + 2000, APART_S = 10, RARE_EVERY = 5003, QUERIES = 85 };
+enum { FAILS_EVERY = 13, FAILURE_NUSD = 700 };
 
 #define FIRST_NS (TEST_FIRST_S * NS_PER_S)
 #define SPAN_NS (NS_PER_S * RECEIPTS * APART_S)
@@ -28,6 +29,16 @@ struct world {
 	struct kv_batch *batch;
 	struct commit *commit;
 };
+
+static struct slice billed_failure(void)
+{
+	static char memory[64];
+	struct packer p = PACKER(memory);
+
+	receipt_pack_charge(
+		&p, &(struct receipt_charge){.provider = SLICE("failing"), .provider_cost_nusd = FAILURE_NUSD});
+	return packed(&p);
+}
 
 /* Calls end out of order, and many begin at the same time. */
 static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 16])
@@ -47,6 +58,7 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	receipt->miss = (uint8_t)(n % MISS_COUNT);
 	receipt->miss_nusd = (int64_t)n * receipt->miss;
 	receipt->cache_write_tokens = n % 50;
+	receipt->earlier_charges = n % FAILS_EVERY ? SLICE_NONE : billed_failure();
 	receipt->tag_count = n % RARE_EVERY == 17 ? 2 : n % 7 != 0;
 	receipt->tags[1] = (struct receipt_tag){SLICE("job"), SLICE("rare")};
 	receipt->redactions = n % 11 == 1 ? SLICE("email=2,phone=1") : n % 11 == 2 ? SLICE("phone=3") : SLICE_NONE;
@@ -287,6 +299,47 @@ static void expired_receipts_leave_the_segments(void **state)
 	assert_int_equal(count_rows(world, SLICE("")), 0);
 }
 
+static void expect_own_rows(struct world *world)
+{
+	struct store_query query = {
+		.kind = STORE_QUERY_BREAKDOWN, .by = DIMENSION_PROVIDER, .then = DIMENSION_NONE, .limit = 10};
+	int64_t all_nusd = 0, failed_nusd = 0, tokens = 0;
+	LOCAL_TEXT(row, 256);
+	LOCAL_TEXT(total, 256);
+
+	for (uint64_t n = 0; n < RECEIPTS; n++) {
+		struct receipt receipt;
+
+		test_receipt(&receipt, n);
+		all_nusd += receipt_total_nusd(&receipt);
+		tokens += (int64_t)receipt.prompt_tokens;
+		failed_nusd += n % FAILS_EVERY ? 0 : FAILURE_NUSD;
+	}
+	text_literal(&row,
+		"\"failing\",\"then\":null,\"requests\":0,\"prompt_tokens\":0,\"completion_tokens\":0,\"spend_usd\":");
+	text_usd(&row, failed_nusd);
+	text_format(&total,
+		"\"total\":{\"requests\":%d,\"prompt_tokens\":%lld,\"completion_tokens\":%d,\"spend_usd\":", RECEIPTS,
+		(long long)tokens, 20 * RECEIPTS);
+	text_usd(&total, all_nusd);
+	while (!reader_answer(world->kv, &query))
+		continue;
+	assert_non_null(memmem(query.json, query.json_size, row.data, row.size));
+	assert_non_null(memmem(query.json, query.json_size, total.data, total.size));
+	store_query_fini(&query);
+}
+
+static void a_billed_failure_counts_for_its_provider_and_as_no_request(void **state)
+{
+	struct world *world = *state;
+
+	expect_own_rows(world);
+	index_all(world);
+	expect_own_rows(world);
+	assert_true(retain(world, FIRST_NS + 5 * NS_PER_DAY / 2) > 0);
+	expect_own_rows(world);
+}
+
 static void a_lost_column_is_made_up_for_and_reported(void **state)
 {
 	struct world *world = *state;
@@ -343,6 +396,7 @@ int main(void)
 		IN_WORLD(segments_may_come_between_slices),
 		IN_WORLD(pages_have_each_receipt_once_and_in_order),
 		IN_WORLD(expired_receipts_leave_the_segments),
+		IN_WORLD(a_billed_failure_counts_for_its_provider_and_as_no_request),
 		IN_WORLD(a_lost_column_is_made_up_for_and_reported),
 		IN_WORLD(rows_of_earlier_releases_go),
 	};

@@ -113,6 +113,15 @@ static int64_t total_of(const struct client *client, const char *path)
 	return figure != JSON_NONE && json_integer(client->parser, figure, &value) ? value : 0;
 }
 
+static bool note_unpriced(const struct spend *s)
+{
+	int64_t count = s->client.json ? 0 : total_of(&s->client, "unpriced_calls");
+
+	if (count)
+		fprintf(stderr, "tollgate: warning: calls without a price, which count as 0: %lld\n", (long long)count);
+	return true;
+}
+
 /*
  * The total by team lacks the calls without a team, and likewise for other groups. This adds a row for those calls, and
  * leaves the client with the total of all calls. `filters` lacks the group.
@@ -239,8 +248,9 @@ static int show_spend(const struct arguments *arguments)
 	if (!format && argument(arguments, "daily"))
 		format = s.client.json ? "jsonl" : "csv";
 	table_init(&s.table, s.savings ? savings_columns : columns, terminal_of(stdout));
-	good = find_ids(&s, arguments) && (format ? export_rows(&s, format, argument(arguments, "daily") != NULL)
-						  : show(&s) && show_total_savings(&s, savings_columns));
+	good = find_ids(&s, arguments) &&
+	       (format ? export_rows(&s, format, argument(arguments, "daily") != NULL)
+		       : show(&s) && show_total_savings(&s, savings_columns) && note_unpriced(&s));
 	table_fini(&s.table);
 	key_names_fini(&s.names);
 	client_close(&s.client);

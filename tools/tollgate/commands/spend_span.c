@@ -234,6 +234,7 @@ bool spend_span_export(struct client *client, const char *by, bool csv, struct k
 				text_append(&line, members[i], ",");
 		figures_print_csv_head(FIGURES_OF_SPEND, &line);
 		text_string(&line, has_keys ? ",key_name" : has_users ? ",user_name" : "");
+		text_append(&line, ",", figure_traits[FIGURE_UNPRICED].name);
 		print_line(&line, csv);
 	}
 	for (const struct row *row = rows; row < rows + count; row++) {
@@ -245,6 +246,8 @@ bool spend_span_export(struct client *client, const char *by, bool csv, struct k
 			text_char(&line, ',');
 			csv_text(&line, label_of(client, row->object, has_keys, names));
 		}
+		if (csv)
+			text_append(&line, ",", spend_figures_of(client->parser, row->object).counter.unpriced_calls);
 		print_line(&line, csv);
 	}
 	free(rows);

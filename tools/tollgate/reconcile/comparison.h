@@ -35,7 +35,7 @@ struct comparison {
 	int64_t nusd[SIDES];
 	int64_t volume; /* of all that was added, without signs: while it fits, so does every sum and difference */
 
-	struct doubt incomplete, mixed, free_tokens;
+	struct doubt incomplete, free_tokens;
 	uint64_t account_count, expired_count;      /* of receipts */
 	unsigned empty_row_count, first_empty_line; /* of a bill's rows that have a day but no amount */
 	int64_t tax_nusd;                           /* of a bill's rows without a day, which are left out */

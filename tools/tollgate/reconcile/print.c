@@ -145,7 +145,6 @@ static void write_notes(const struct reconcile_account *account, const struct co
 	if (c->expired_count)
 		text_format(notes, "Receipts that have expired, and are missing: %" PRIu64 ".\n", c->expired_count);
 	note_doubt(&c->incomplete, "whose cost is marked incomplete, or whose tokens are estimated", notes);
-	note_doubt(&c->mixed, "with attempts at this account and at another, which count wholly for the last", notes);
 	note_doubt(&c->free_tokens, "whose cost leaves out free tokens, which the provider bills", notes);
 	(account->bill ? note_bill_causes : note_causes)(account, c, notes);
 }

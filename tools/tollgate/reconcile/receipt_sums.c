@@ -36,7 +36,7 @@ static int64_t count_at(const struct client *client, json_ref object, const char
 
 /* ---- who pays ---- */
 
-/* `call` is a receipt's execution, or one of its earlier attempts. */
+/* `call` is a receipt's execution, or an item of its `cost.attempts`. */
 static bool is_at_provider(const struct summing *s, json_ref call)
 {
 	return slice_equal(client_text(s->client, call, "provider"), slice_of_string(s->account->provider));
@@ -54,30 +54,6 @@ static bool is_at_account(const struct summing *s, json_ref call)
 	return !(slice_starts_with(credential, SLICE("conn_")) && credential.size == strlen("conn_") + 26);
 }
 
-static bool may_be_billed(const struct client *client, json_ref attempt)
-{
-	static const char *const unsent[] = {"resolve", "connect", "tls", "proxy", "no_socket", "no_token", NULL};
-
-	for (const char *const *prefix = unsent; *prefix; prefix++)
-		if (slice_starts_with(client_text(client, attempt, "error"), slice_of_string(*prefix)))
-			return false;
-	return count_at(client, attempt, "status") < 300;
-}
-
-/* A receipt has one cost for all its attempts, so it cannot be split between this account and another. */
-static bool is_mixed(const struct summing *s, bool ends_at_account)
-{
-	const struct json_parser *json = s->client->parser;
-	json_ref attempts = client_find(s->client, 0, "fallback.attempts");
-
-	if (!json_is(json, attempts, JSON_ARRAY))
-		return false;
-	for (json_ref attempt = json_first(json, attempts); attempt != JSON_NONE; attempt = json_next(json, attempt))
-		if (is_at_account(s, attempt) != ends_at_account && may_be_billed(s->client, attempt))
-			return true;
-	return false;
-}
-
 /* ---- a receipt ---- */
 
 /* The reports of usage have only models that write. A batch's line of embeddings has no tokens of output. */
@@ -90,19 +66,25 @@ static bool belongs_in_report(const struct summing *s, const int64_t tokens[stat
 	       (slice_equal(field(s, "api"), SLICE("batch")) && tokens[TOKENS_COMPLETION]);
 }
 
-static bool add_tokens(const struct summing *s, struct day *day)
+/* Where the last attempt's figures stand in a receipt, and where those of an item of `cost.attempts` do. */
+static const struct paths {
+	const char *prompt, *cached, *completion;
+} of_execution = {"tokens.prompt", "tokens.cached", "tokens.completion"},
+  of_attempt = {"prompt_tokens", "cached_tokens", "completion_tokens"};
+
+static bool add_tokens(const struct summing *s, struct day *day, json_ref call, const struct paths *paths)
 {
 	static const char *const counting[] = {
 		"messages.count_tokens", "responses.input_tokens", "gemini.count_tokens", NULL};
 	const int64_t tokens[TOKEN_KINDS] = {
-		[TOKENS_PROMPT] = count_at(s->client, 0, "execution.tokens.prompt"),
-		[TOKENS_CACHED] = count_at(s->client, 0, "execution.tokens.cached"),
-		[TOKENS_COMPLETION] = count_at(s->client, 0, "execution.tokens.completion"),
+		[TOKENS_PROMPT] = count_at(s->client, call, paths->prompt),
+		[TOKENS_CACHED] = count_at(s->client, call, paths->cached),
+		[TOKENS_COMPLETION] = count_at(s->client, call, paths->completion),
 	};
-	struct slice model = client_find(s->client, 0, "execution.upstream_model") != JSON_NONE
-				     ? field(s, "execution.upstream_model")
-				     : account_upstream_model(s->account, field(s, "execution.model"),
-					       field(s, "execution.credential"));
+	struct slice model = client_find(s->client, call, "upstream_model") != JSON_NONE
+				     ? client_text(s->client, call, "upstream_model")
+				     : account_upstream_model(s->account, client_text(s->client, call, "model"),
+					       client_text(s->client, call, "credential"));
 
 	return slice_is_among(field(s, "api"), counting) ||
 	       comparison_add_tokens(s->comparison, day, SIDE_RECEIPTS, model, tokens, belongs_in_report(s, tokens));
@@ -114,43 +96,58 @@ static void add_doubt(struct doubt *doubt, bool applies, int64_t nusd)
 	doubt->nusd += applies ? nusd : 0;
 }
 
-static bool add_receipt(struct summing *s, struct day *day, int64_t nusd)
+/* `cost` has the attempt's cost, and `call` its payer and its tokens. */
+static bool add_attempt(struct summing *s, struct day *day, json_ref call, json_ref cost, const struct paths *paths)
 {
-	static const char *const hits[] = {"hit", "semantic", "shared", NULL};
-	json_ref execution = client_find(s->client, 0, "execution");
-	bool at_account = is_at_account(s, execution);
 	struct comparison *c = s->comparison;
+	int64_t nusd;
 
-	if (slice_is_among(field(s, "cache.status"), hits))
-		return true;
-	add_doubt(&c->mixed, is_mixed(s, at_account), nusd);
-	if (!at_account)
+	if (!decimal_read(client_text(s->client, cost, "provider_cost_usd"), USD_DIGITS, DECIMAL_ROUNDED, &nusd))
+		return client_fail(
+			s->client, "%.100s did not respond with receipts; is it a tollgate?", s->client->url);
+	if (!is_at_account(s, call))
 		return true;
 	c->account_count++;
 	add_doubt(&c->incomplete,
 		slice_equal(field(s, "cost.incomplete"), SLICE("true")) ||
 			slice_equal(field(s, "execution.tokens.estimated"), SLICE("true")),
 		nusd);
-	add_doubt(&c->free_tokens, count_at(s->client, 0, "cost.free_allowance_used_tokens") > 0, nusd);
-	return (comparison_add_usd(c, day, SIDE_RECEIPTS, nusd) && (s->account->bill || add_tokens(s, day))) ||
+	add_doubt(&c->free_tokens, count_at(s->client, cost, "free_allowance_used_tokens") > 0, nusd);
+	return (comparison_add_usd(c, day, SIDE_RECEIPTS, nusd) &&
+		       (s->account->bill || add_tokens(s, day, call, paths))) ||
 	       client_fail(s->client, "the receipts are too many to add up (expected a shorter range)");
+}
+
+static bool add_receipt(struct summing *s, struct day *day)
+{
+	static const char *const hits[] = {"hit", "semantic", "shared", NULL};
+	const struct json_parser *json = s->client->parser;
+	json_ref execution = client_find(s->client, 0, "execution"),
+		 attempts = client_find(s->client, 0, "cost.attempts");
+
+	if (slice_is_among(field(s, "cache.status"), hits))
+		return true;
+	if (!json_is(json, attempts, JSON_ARRAY))
+		return add_attempt(s, day, execution, client_find(s->client, 0, "cost"), &of_execution);
+	for (json_ref attempt = json_first(json, attempts); attempt != JSON_NONE; attempt = json_next(json, attempt))
+		if (!add_attempt(s, day, attempt, attempt, &of_attempt))
+			return false;
+	return true;
 }
 
 static bool read_line(struct summing *s)
 {
 	struct day *day;
 	uint64_t wall_ns;
-	int64_t nusd;
 
 	if (json_try_parse(s->client->parser, slice_of(s->line, s->line_bytes)) < 0 ||
-		!read_time(field(s, "timestamp"), &wall_ns) ||
-		!decimal_read(field(s, "cost.provider_cost_usd"), USD_DIGITS, DECIMAL_ROUNDED, &nusd))
+		!read_time(field(s, "timestamp"), &wall_ns))
 		return client_fail(
 			s->client, "%.100s did not respond with receipts; is it a tollgate?", s->client->url);
 	s->line_bytes = 0;
 	s->receipt_count += is_at_provider(s, client_find(s->client, 0, "execution"));
 	day = comparison_day(s->comparison, wall_ns / NS_PER_S);
-	return !day || add_receipt(s, day, nusd);
+	return !day || add_receipt(s, day);
 }
 
 /* ---- all receipts ---- */

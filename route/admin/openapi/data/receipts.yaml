@@ -410,6 +410,7 @@ Money:
       routing_cost_usd: number -- Shadow requests, and attempts that routing made in vain.
       prompt_cache_savings_usd: number -- Cache reads less cache writes, where the gateway added the marks.
       savings_usd: number -- The three savings less the two costs. May be negative.
+      unpriced_calls?: integer -- Calls that count as 0, since their model has no price.
     GroupSums:
       $with: Sums
       cached_tokens: integer -- Prompt tokens that providers read from their caches.

@@ -119,6 +119,10 @@ const expiredOf = (answer: unknown) => Number(getPath(answer, "expired_requests"
 const ToldExpired = createContext(0);
 const ToldWarning = createContext<string | undefined>(undefined);
 
+/** The note under an amount of spend that counts some calls as 0. */
+export const unpricedNote = (sum?: { unpriced_calls?: number }) =>
+  !!sum?.unpriced_calls && `Calls without a price: ${count(sum.unpriced_calls)}`;
+
 export function Loaded<T>({ from, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
   const told = [...useContext(Told), ...unansweredOf(from.data)];
   const expired = expiredOf(from.data);

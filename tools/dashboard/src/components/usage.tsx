@@ -15,7 +15,7 @@ import { budgetColumns } from "./budgets";
 import { SilentMembers } from "./cluster";
 import { RangePicker } from "./filters";
 import { groupOf, useGroups } from "./groups";
-import { Card, Facts, Failure, Loaded } from "./layout";
+import { Card, Facts, Failure, Loaded, unpricedNote } from "./layout";
 import { BREAKDOWN, type Breakdown, ROWS_MAX, type Row, Timeline } from "./spend";
 import { type Column, Table, moneyColumn, numberColumn, textColumn } from "./table";
 import { Bar, Money, ReceiptLink } from "./values";
@@ -150,6 +150,7 @@ export function Usage({
         <Failure error={causes.error ?? newest.error} />
         <Facts
           tiles
+          notes={{ Spend: unpricedNote(total) }}
           of={{
             Spend: <Money of={total?.spend_usd} />,
             Requests: <a href={pageUrl("receipts", query)}>{count(total?.requests)}</a>,

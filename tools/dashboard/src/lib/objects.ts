@@ -91,6 +91,7 @@ export interface Spend extends Savings {
   prompt_tokens: number;
   completion_tokens: number;
   spend_usd: Nusd;
+  unpriced_calls?: number;
   cached_tokens?: number;
   prompt_cache_miss_usd?: Nusd;
 }

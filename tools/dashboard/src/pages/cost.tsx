@@ -1,7 +1,7 @@
 import { ExportCsv } from "../components/actions";
 import { Filters, RangePicker } from "../components/filters";
 import { Link, groupOf, useGroups } from "../components/groups";
-import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { Card, Facts, Loaded, Notice, Page, unpricedNote } from "../components/layout";
 import { Misses, cachedColumn } from "../components/prompt_cache";
 import { BREAKDOWN, type Breakdown, Forecast, ROWS_MAX, type Row, Timeline, type View } from "../components/spend";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
@@ -115,6 +115,7 @@ export function Cost() {
           <>
             <Facts
               tiles
+              notes={{ Spend: unpricedNote(found.total) }}
               of={{
                 Spend: <Money of={found.total.spend_usd} />,
                 Requests: count(found.total.requests),

@@ -7,7 +7,7 @@ import { Chart } from "../components/chart";
 import { DeviceCode } from "../components/device_code";
 import { RangePicker } from "../components/filters";
 import { Form, Input } from "../components/form";
-import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
+import { Card, Facts, Failure, Loaded, Notice, Page, unpricedNote } from "../components/layout";
 import { type Allowance, OwnBudgets, WhyRefused, refusalOf } from "../components/own_budgets";
 import { OwnKeys } from "../components/own_keys";
 import { Miss, cachedColumn } from "../components/prompt_cache";
@@ -167,6 +167,7 @@ function Usage() {
           <>
             <Facts
               tiles
+              notes={{ Spend: unpricedNote(total) }}
               of={{
                 Spend: <Money of={total.spend_usd} />,
                 Requests: count(total.requests),

@@ -2,7 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { ZoneSwitch } from "../components/filters";
 import { type Groups, groupOf, useGroups } from "../components/groups";
-import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { Card, Facts, Loaded, Notice, Page, unpricedNote } from "../components/layout";
 import {
   BREAKDOWN,
   type Breakdown,
@@ -174,7 +174,7 @@ function Month({
           ),
         }}
         notes={{
-          "Spend this month": widestBudget(budgets.rows, tenants),
+          "Spend this month": unpricedNote(total) || widestBudget(budgets.rows, tenants),
           "Failed in 24 hours": refused > 0 && (
             <a href={pageUrl("receipts", { status: 402, since: starts.lastDay })}>
               Budgets refused {count(refused)} more

@@ -195,13 +195,13 @@ async function namesOf(node, user) {
     assert.match(
       head,
       target.includes("breakdown")
-        ? /,user_name,cached_tokens,cache_write_tokens,prompt_cache_miss_usd$/
-        : /,user_name$/,
+        ? /,user_name,cached_tokens,cache_write_tokens,prompt_cache_miss_usd,unpriced_calls$/
+        : /,user_name,unpriced_calls$/,
     );
     names.push(
       ...lines
         .filter((line) => line.includes(`"${user}"`))
-        .map((line) => line.match(/,"((?:[^"]|"")*)"(?:(?:,[\d.]+){3})?$/)[1].replaceAll('""', '"') || undefined),
+        .map((line) => line.match(/,"((?:[^"]|"")*)"(?:(?:,[\d.]+){3})?,0$/)[1].replaceAll('""', '"') || undefined),
     );
   }
   return names;
@@ -228,7 +228,7 @@ const names = {
     for (const email of [undefined, "x".repeat(129), "a\nb", 7]) assert.equal(await nameIn(email), undefined);
     assert.match(
       `${(await get(world, "/admin/receipts?format=csv")).body}`,
-      /,user_name,upstream_model,external_id\r\n[^]*,"ada@example.com","mock",""\r\n/,
+      /,user_name,upstream_model,external_id,attempts_usd\r\n[^]*,"ada@example.com","mock","",""\r\n/,
     );
     await world.crash();
     await isNamed(world, "ada", "ada@example.com");

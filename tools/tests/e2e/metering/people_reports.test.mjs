@@ -250,7 +250,7 @@ async function expectSums({ node }) {
   ]);
   const ends = async (query) =>
     (await linesOf(node, `statement?${MONTH}&${query}`)).map((line) =>
-      line.replace(/(requests|\d+),.*(savings_usd|,0),/, "…"),
+      line.replace(/,(unpriced_calls|0)$/, "").replace(/(requests|\d+),.*(savings_usd|,0),/, "…"),
     );
   assert.deepEqual(await ends(""), [
     "workspace,team,…team_name",
@@ -269,11 +269,11 @@ async function expectSums({ node }) {
   );
   assert.equal(
     (await linesOf(node, `statement?${MONTH}&by=key&then=model`)).filter((line) =>
-      /^"vk_\w+","till\/\w+",.*,"of-search"$/.test(line),
+      /^"vk_\w+","till\/\w+",.*,"of-search",0$/.test(line),
     ).length,
     2,
   );
-  assert.match((await linesOf(node, "spend?by=team&format=csv"))[0], /,savings_usd$/);
+  assert.match((await linesOf(node, "spend?by=team&format=csv"))[0], /,savings_usd,unpriced_calls$/);
   assert.deepEqual(await statement("then=provider", "team", "provider"), [
     "ads|till|0.013",
     "search|till|0.00458",

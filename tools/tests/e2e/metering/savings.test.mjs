@@ -242,9 +242,9 @@ const tests = {
     const [head, row] = (await world.admin("GET", "/spend?by=provider&format=csv")).text.split("\r\n");
     assert.equal(
       head,
-      `provider,requests,prompt_tokens,completion_tokens,spend_usd,${FIGURES.map((name) => `${name}_usd`)}`,
+      `provider,requests,prompt_tokens,completion_tokens,spend_usd,${FIGURES.map((name) => `${name}_usd`)},unpriced_calls`,
     );
-    assert.deepEqual(row.split(",").slice(5).map(nusd), listed(first));
+    assert.deepEqual(row.split(",").slice(5, -1).map(nusd), listed(first));
     const cells = (await world.admin("GET", "/receipts?format=csv")).text
       .trim()
       .split("\r\n")
@@ -260,7 +260,13 @@ const tests = {
         TOLLGATE_MASTER_KEY: MASTER_KEY,
         NO_COLOR: "1",
       });
-      return stdout.trim().split("\n").at(-1).split(/ +/).slice(1).map(Number);
+      return stdout
+        .split("\n")
+        .findLast((line) => line.startsWith("total"))
+        .trim()
+        .split(/ +/)
+        .slice(1)
+        .map(Number);
     };
     const program = `${world.build}/tollgate`,
       shown = [2, 3, 0, 1, 4, 5].map((at) => figures[at]);

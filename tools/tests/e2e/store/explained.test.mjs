@@ -84,7 +84,7 @@ const tests = {
     assert.match(told, /^cost 0\.092187 \+ fee 0\.0092187 = USD 0\.1014057, in the tier standard$/m);
     assert.match(
       await csv(world, "by=model&model=opus"),
-      /,cached_tokens,cache_write_tokens,prompt_cache_miss_usd\r\n"opus",1,.*,45934,10170,0\r\n$/,
+      /,cached_tokens,cache_write_tokens,prompt_cache_miss_usd,unpriced_calls\r\n"opus",1,.*,45934,10170,0,0\r\n$/,
     );
     const { differences } = (
       await admin(world, "POST", "/admin/what-if", {

@@ -219,7 +219,11 @@ const exported = watchedSuite("exports", {
       const daily = [];
       for (const day of days.slice(1))
         daily.push(
-          ...(await pages(world, `/admin/spend?by=${by}&from=${day}&to=${day}`)).map((row) => ({ day, ...row })),
+          ...(await pages(world, `/admin/spend?by=${by}&from=${day}&to=${day}`)).map((row) => ({
+            day,
+            ...row,
+            unpriced_calls: 0,
+          })),
         );
       const rows = await csv(world, `/admin/usage?by=${by}&from=${days[1]}`);
       assert.equal(rows.length, { tag: 1120, model: 2, day: 2, team: 0 }[by]);

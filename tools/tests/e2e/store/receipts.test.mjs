@@ -356,7 +356,7 @@ const errors = {
     assert.doesNotMatch(await tollgate("receipts", "--status", "5xx"), /rare_code/);
     assert.match(
       await tollgate("receipts", "--error-code", "rare_code", "--format", "csv"),
-      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id,user_name,upstream_model,external_id\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,"","","m",""\r\n/,
+      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id,user_name,upstream_model,external_id,attempts_usd\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,"","","m","",""\r\n/,
     );
     assert.match(await tollgate("spend", "--by", "error_code"), /^rare_code\s+2\s/m);
     assert.match(

@@ -116,8 +116,8 @@ const tests = {
     assert.deepEqual([top.name, has_more], ["north/large", true]);
     assert.deepEqual((await world.text("/admin/spend/breakdown?by=model&format=csv")).split("\r\n").slice(0, 2), [
       "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd,cache_cost_usd,routing_savings_usd,routing_cost_usd,prompt_cache_savings_usd,savings_usd," +
-        "cached_tokens,cache_write_tokens,prompt_cache_miss_usd",
-      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0,${top.cached_tokens},0,0`,
+        "cached_tokens,cache_write_tokens,prompt_cache_miss_usd,unpriced_calls",
+      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0,${top.cached_tokens},0,0,0`,
     ]);
   },
 
