@@ -14,6 +14,7 @@
 #include "route/gateway/shard.h"
 #include "route/metering/limits/bind.h"
 #include "route/metering/money/budget_report.h"
+#include "store/charges.h"
 
 enum { ANY_DAY = 0 };
 
@@ -98,13 +99,21 @@ static int64_t allowed_nusd(const struct scenario *s, const struct call *call)
 
 /* ---- A receipt ---- */
 
-/* The operator gives free tokens away, so the provider bills them and the receipt does not. */
-static int64_t free_nusd(const struct scenario *s, const struct receipt *receipt)
-{
-	const struct figures figures = {
-		.prompt = (int64_t)receipt->prompt_tokens, .completion = (int64_t)receipt->completion_tokens};
+struct booked {
+	const struct scenario *s;
+	struct call *call;
+};
 
-	return receipt->free_tokens ? scenario_cost_nusd(s, MODEL_BOTH, &figures) - bill_cost_nusd(receipt) : 0;
+/* The operator gives free tokens away, so the provider bills them and the receipt does not. */
+static int add_booked(void *context, const struct receipt *part, bool)
+{
+	const struct booked *booked = context;
+	int64_t nusd = part->free_tokens ? bill_listed_nusd(booked->s, part) : bill_cost_nusd(part);
+
+	booked->call->free_nusd += nusd - bill_cost_nusd(part);
+	booked->call->booked_nusd += nusd;
+	booked->call->hosted_nusd += part->hosted ? nusd : 0;
+	return 0;
 }
 
 /* Whether its client has left, and nothing but the gateway itself can have kept the provider's count away. */
@@ -173,9 +182,8 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 {
 	int64_t bill_nusd = invoice_call_nusd(s, call);
 
-	call->free_nusd = free_nusd(s, receipt);
-	call->booked_nusd = bill_cost_nusd(receipt) + call->free_nusd;
-	call->hosted = receipt->hosted;
+	call->free_nusd = call->booked_nusd = call->hosted_nusd = 0;
+	charges_each(receipt, add_booked, &(struct booked){s, call});
 	call->booked_incomplete = receipt->cost_incomplete;
 	call->tried_count = receipt->attempt_count + 1;
 	call->booked_day = day_of(receipt->wall_ns);
@@ -265,7 +273,7 @@ static void add_attempt(
 		is_first &= !counts_in(s, account, book_attempt(&s->book, call->id, n));
 	if (!is_first)
 		return;
-	sums->booked_nusd += !account->hosted_only || call->hosted ? call->booked_nusd : 0;
+	sums->booked_nusd += account->hosted_only ? call->hosted_nusd : call->booked_nusd;
 	sums->free_nusd += call->free_nusd;
 	sums->allowed_nusd += allowed_nusd(s, call);
 }

@@ -2,6 +2,7 @@
 #include "fuzz/sim/bill.h"
 
 #include "fuzz/sim/invoice.h"
+#include "store/charges.h"
 
 #define SENT_LATE_NS (20 * NS_PER_MS)
 #define WRONG(s, ...) scenario_break((s), "receipts say what happened", __VA_ARGS__)
@@ -80,7 +81,7 @@ static unsigned count_outrun(const struct receipt *receipt)
 	return count;
 }
 
-/* ---- Of one attempt ---- */
+/* ---- Of each attempt ---- */
 
 /* What is free of the tokens is free of the price, and no more of it is rounded away than a whole. */
 static int64_t without_free(int64_t nusd, const struct receipt *receipt)
@@ -90,15 +91,28 @@ static int64_t without_free(int64_t nusd, const struct receipt *receipt)
 	return receipt->free_tokens ? (int64_t)(((__int128)nusd * paid + tokens - 1) / tokens) : nusd;
 }
 
-static void check_cost(struct scenario *s, const struct call *call, const struct receipt *receipt)
+int64_t bill_listed_nusd(const struct scenario *s, const struct receipt *part)
 {
-	struct figures figures = figures_of(receipt);
-	unsigned model = model_named(receipt->model);
-	int64_t due = model < MODELS ? without_free(scenario_cost_nusd(s, model, &figures), receipt) : 0;
+	const struct figures figures = figures_of(part);
+	unsigned model = model_named(part->model);
 
-	if (model < MODELS && bill_cost_nusd(receipt) != due)
-		WRONG(s, "call %u: it costs %lld nano-USD, its tokens %lld", call->id,
-			(long long)bill_cost_nusd(receipt), (long long)due);
+	return model < MODELS ? scenario_cost_nusd(s, model, &figures) : bill_cost_nusd(part);
+}
+
+struct checked {
+	struct scenario *s;
+	const struct call *call;
+};
+
+static int check_cost(void *context, const struct receipt *part, bool)
+{
+	const struct checked *checked = context;
+	int64_t due = without_free(bill_listed_nusd(checked->s, part), part);
+
+	if (bill_cost_nusd(part) != due)
+		WRONG(checked->s, "call %u: its attempt at %.*s costs %lld nano-USD, its tokens %lld", checked->call->id,
+			SLICE_ARGUMENTS(part->model), (long long)bill_cost_nusd(part), (long long)due);
+	return 0;
 }
 
 /* ---- Of several ---- */
@@ -119,59 +133,6 @@ static unsigned count_billable(const struct receipt *receipt)
 	for (unsigned i = 0; i < receipt->attempt_count; i++)
 		count += may_be_billed(&receipt->attempts[i]);
 	return count;
-}
-
-/* Widens the bounds of what the tokens cost to the price of the model. False: it is none of ours. */
-static bool widen(const struct scenario *s, struct slice name, const struct figures *tokens, int64_t bounds[static 2])
-{
-	unsigned model = model_named(name);
-	int64_t nusd;
-
-	if (model == MODELS)
-		return false;
-	nusd = scenario_cost_nusd(s, model, tokens);
-	bounds[0] = nusd < bounds[0] ? nusd : bounds[0];
-	bounds[1] = nusd > bounds[1] ? nusd : bounds[1];
-	return true;
-}
-
-/* Free tokens are all of the receipt's model, and worth no more than its dearest kind. */
-static int64_t free_most_nusd(const struct scenario *s, const struct receipt *receipt)
-{
-	int64_t bounds[2] = {INT64_MAX, 0};
-
-	widen(s, receipt->model, &(struct figures){.prompt = (int64_t)receipt->free_tokens}, bounds);
-	widen(s, receipt->model, &(struct figures){.completion = (int64_t)receipt->free_tokens}, bounds);
-	return bounds[1];
-}
-
-/* Whose tokens are whose is not known: each kind of them has the price of one of the billed attempts' models. */
-static void check_cost_bounds(struct scenario *s, const struct call *call, const struct receipt *receipt)
-{
-	enum { KINDS = 3 }; /* each rounded up by itself here, by less than one; and each attempt there */
-	int64_t least = -KINDS, most = KINDS + receipt->attempt_count, cost = bill_cost_nusd(receipt);
-	struct figures f = figures_of(receipt);
-	const struct figures kinds[KINDS] = {{.prompt = f.prompt - f.cached}, {.prompt = f.cached, .cached = f.cached},
-		{.completion = f.completion}};
-
-	for (unsigned i = 0; i < KINDS; i++) {
-		int64_t bounds[2] = {INT64_MAX, 0};
-		bool known = widen(s, receipt->model, &kinds[i], bounds);
-
-		for (unsigned n = 0; n < receipt->attempt_count; n++)
-			if (may_be_billed(&receipt->attempts[n]))
-				known = known && widen(s, receipt->attempts[n].model, &kinds[i], bounds);
-		if (!known) {
-			WRONG(s, "call %u: its receipt names a model that is none", call->id);
-			return;
-		}
-		least += bounds[0];
-		most += bounds[1];
-	}
-	least -= free_most_nusd(s, receipt);
-	if (cost < least || cost > most)
-		WRONG(s, "call %u: its attempts cost %lld nano-USD, their tokens %lld to %lld", call->id,
-			(long long)cost, (long long)least, (long long)most);
 }
 
 /* A token has a byte at least, but the file of agents.h shows no page, and so counts as the manual says. */
@@ -308,10 +269,8 @@ void bill_check(struct scenario *s, const struct call *call, const struct receip
 	s->outrun += count;
 	if (count > (s->terms.hedge_percent ? 1 : 0))
 		WRONG(s, "call %u: %u attempts were outrun", call->id, count);
-	else if (count_billable(receipt))
-		check_cost_bounds(s, call, receipt);
 	else
-		check_cost(s, call, receipt);
+		charges_each(receipt, check_cost, &(struct checked){s, call});
 }
 
 void bill_check_served(struct scenario *s, const struct call *call, const struct receipt *receipt)

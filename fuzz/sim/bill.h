@@ -8,6 +8,7 @@
 #include "fuzz/sim/scenario.h"
 #include "store/receipt.h"
 
+int64_t bill_listed_nusd(const struct scenario *s, const struct receipt *part); /* of its tokens, free or not */
 int64_t bill_cost_nusd(const struct receipt *receipt);
 
 /* Whether its connection ended so soon that the gateway may take it for one that was closed while idle. */

@@ -192,10 +192,10 @@ struct call {
 	unsigned used_tokens;
 	/* As the stores have it. */
 	unsigned receipt_count;
-	bool hosted, booked_incomplete, booked_interrupted;
+	bool booked_incomplete, booked_interrupted;
 	unsigned tried_count;           /* attempts, also those that reached no provider */
 	uint32_t booked_day;            /* since 1970 */
-	int64_t booked_nusd, free_nusd; /* the first includes what its free tokens are worth */
+	int64_t booked_nusd, hosted_nusd, free_nusd; /* the first two include what its free tokens are worth */
 };
 
 struct book {

@@ -8,6 +8,7 @@
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
+#include "store/charges.h"
 #include "store/kv.h"
 #include "store/ledger.h"
 #include "store/receipt_block.h"
@@ -81,14 +82,20 @@ static void add_up(struct scenario *s, const struct gate *gate, const struct rec
 			(long long)s->counted.spent_nusd, (long long)s->terms.budget_nusd);
 }
 
+static int add_hosted_cost(void *nusd, const struct receipt *part, bool)
+{
+	*(int64_t *)nusd += part->hosted ? bill_cost_nusd(part) : 0;
+	return 0;
+}
+
 /* In a race whose model is paid from the balance: no more is spent than was paid in, nor is more free than there is. */
 static void add_hosted(struct scenario *s, const struct gate *gate, const struct receipt *receipt)
 {
 	int64_t paid_in_nusd = race_deposited_nusd(s);
 
-	if (!s->terms.race.hosted || !receipt->hosted)
+	if (!s->terms.race.hosted)
 		return;
-	s->counted.hosted_nusd += bill_cost_nusd(receipt);
+	charges_each(receipt, add_hosted_cost, &s->counted.hosted_nusd);
 	s->counted.free_tokens += receipt->free_tokens;
 	if (s->counted.hosted_nusd > paid_in_nusd)
 		scenario_break(s, "no balance falls below nothing", "%s has receipts of %lld nano-USD, of %lld paid in",

@@ -170,7 +170,7 @@ static const struct input_failure *meet_failure(struct trial *trial, const struc
 	if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
 		take_earlier_charge(trial, &charge)) {
 		replay_charge(call, candidate, &charge);
-		call->bill.earlier = call->base.charge;
+		bill_keep_charge(call);
 	} else if (is_last_charged(trial, failure, charge.deployment) &&
 		   INPUTS_FIND(&call->inputs, INPUT_CHARGE, &charge)) {
 		replay_charge(call, candidate, &charge);

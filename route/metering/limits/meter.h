@@ -60,7 +60,6 @@ struct limit_ask {
 	bool hosted;     /* and against the workspace's balance; likewise */
 	bool may_wait;   /* the asker counts a refusal by a limit, once it is final */
 	bool may_wait_for_money; /* likewise one for money */
-	int64_t unhosted_nusd; /* the part of `nusd` that the balance does not hold */
 	/* Of its candidates, in the order of trying: the first that fits is reserved. 0: nothing costs anything. */
 	unsigned price_count;
 	const struct limit_price *prices;  /* good until the answer is there */
@@ -70,7 +69,7 @@ struct limit_ask {
 
 static inline int64_t limit_ask_balance_nusd(const struct limit_ask *ask)
 {
-	return ask->hosted ? ask->nusd - ask->unhosted_nusd : 0;
+	return ask->hosted ? ask->nusd : 0;
 }
 
 /* What is left of the tightest limit of a sort, after the request. */

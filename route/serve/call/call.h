@@ -111,6 +111,12 @@ struct charge {
 	int64_t unaccounted_nusd; /* what the provider may have billed beyond an estimated `cost` */
 };
 
+/* The part of a call's charge that its earlier attempts have booked in their own accounts. Its run still holds that. */
+struct call_booked {
+	int64_t nusd, unaccounted_nusd;
+	uint64_t free_tokens;
+};
+
 /* The receipt that the call gets if the process dies now: receipt.c. */
 struct call_interim {
 	uint32_t place;        /* in store/interim.h; 0: there is none */
@@ -150,6 +156,8 @@ struct call {
 	struct call_guard *guard;
 	struct call_run *run; /* only under a key that bounds its runs; receipt.run has the name */
 	struct charge charge; /* set by the kind; the receipt and the limits book it */
+	struct call_booked booked;
+	int64_t rival_nusd; /* what its run holds for the other attempt of a hedge */
 	struct call_interim interim;
 	uint64_t overhead_ns;
 	uint64_t postponed_ns; /* by which it counts as later than its request, since it has waited across midnight */

@@ -328,9 +328,7 @@ enum call_step limit_refuse(struct call *call, const struct limit_request *limit
 enum call_step limit_refuse_extension(struct call *call, const struct limit_extension *more)
 {
 	const struct limit_request *key = &call->limits.key;
-	bool of_balance = more->refusal.place == BUDGET_BALANCE;
-	int64_t own_nusd = of_balance ? limit_ask_balance_nusd(&key->ask) : key->ask.nusd;
-	int64_t nusd = own_nusd + (of_balance ? more->balance_nusd : more->nusd);
+	int64_t own_nusd = key->ask.nusd, nusd = own_nusd + more->nusd;
 	/* A call that may run alone fits once the others have ended, however large it is. */
 	const struct limit_price price = {.nusd = more->lone ? 1 : nusd, .hosted = more->balance_nusd > 0};
 	struct limit_request whole = {.subject = key->subject,

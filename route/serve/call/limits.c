@@ -225,7 +225,7 @@ static void report_overrun(const struct call *call)
 	const struct log_field fields[] = {LOG_TEXT("request_id", request_id(request)),
 		LOG_TEXT("key_id", slice_of_string(request->key->id)),
 		LOG_INT("reserved_nusd", call->limits.key.ask.nusd),
-		LOG_INT("cost_nusd", call->charge.cost.total_nusd)};
+		LOG_INT("cost_nusd", call->charge.cost.total_nusd - call->booked.nusd)};
 
 	metric_add(&request->worker->limits->metrics.budget_overruns, 1);
 	if (request->worker->log)
@@ -240,12 +240,12 @@ void limits_settle(struct call *call)
 	const struct charge *charge = &call->charge;
 	struct limit_use use = {.tokens = charge->usage.prompt_tokens + charge->usage.completion_tokens,
 		.cached_tokens = charge->usage.cached_tokens,
-		.nusd = charge->cost.total_nusd,
+		.nusd = charge->cost.total_nusd - call->booked.nusd,
 		.undone = call->kind->work(call) == WORK_NONE && !limits->only_counted,
-		.free_tokens = charge->free_tokens};
+		.free_tokens = charge->free_tokens - call->booked.free_tokens};
 
 	if (charge->unaccounted_nusd) {
-		use.unaccounted_nusd = charge->unaccounted_nusd;
+		use.unaccounted_nusd = charge->unaccounted_nusd - call->booked.unaccounted_nusd;
 		use.is_exact = !settings_estimate(call->request->settings);
 	}
 	if (call->kind->settle)

@@ -94,6 +94,7 @@ void call_begin_interim(const struct call *call, struct receipt *receipt)
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->user = call->receipt.user;
 	receipt->run = call->receipt.run;
+	receipt->earlier_charges = call->receipt.earlier_charges;
 	receipt->external_id = call->receipt.external_id;
 	receipt->address = call->receipt.address;
 	receipt->agent = call->receipt.agent;
@@ -132,7 +133,7 @@ void call_keep_interim(struct call *call, struct receipt *receipt, const struct 
 	if (!place)
 		return;
 	forget_interim_cost(interim);
-	*interim = (struct call_interim){.place = place, .nusd = charge->cost.total_nusd};
+	*interim = (struct call_interim){.place = place, .nusd = charge->cost.total_nusd - call->booked.nusd};
 	if (!call->limits.key.admitted)
 		return;
 	interim->scopes = call->limits.key.subject->budgets;

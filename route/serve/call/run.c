@@ -232,9 +232,14 @@ enum call_step step_limit_run(struct call *call)
 
 /* ---- after admission ---- */
 
+static int64_t needed_nusd(const struct call *call)
+{
+	return call->limits.key.ask.nusd + call->rival_nusd + call->booked.nusd + call->booked.unaccounted_nusd;
+}
+
 int64_t call_run_spare_nusd(const struct call *call)
 {
-	return call->run->claim.held.nusd - call->limits.key.ask.nusd;
+	return call->run->claim.held.nusd - needed_nusd(call);
 }
 
 bool call_run_is_unreachable(const struct call *call)
@@ -253,7 +258,7 @@ bool call_run_extend(struct call *call, const struct limit_extension *more, void
 
 void call_run_trim(struct call *call)
 {
-	run_claim_keep(&call->run->claim, call->limits.key.ask.nusd);
+	run_claim_keep(&call->run->claim, needed_nusd(call));
 }
 
 void call_run_trim_to_expected(struct call *call)

@@ -4,6 +4,7 @@
  * with a long answer comes back here before each further request. This file is the sink of every attempt.
  */
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/estimate.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/response/response.h"
@@ -44,33 +45,52 @@ static void hand_on_place(const struct model_call *call, const struct attempt *a
 
 /* ---- hedged attempts ---- */
 
-/* Returns the attempt that runs beside `attempt`, or NULL. No hedge begins after this. */
-static struct attempt *end_race(struct model_call *call, const struct attempt *attempt)
+/* Makes one of a hedge's two attempts the latest, with its own money. */
+static void turn_to(struct model_call *call, struct attempt *attempt)
 {
 	struct call_attempts *attempts = &call->attempts;
-	struct attempt *other = attempt == attempts->rival ? attempts->latest : attempts->rival;
+
+	if (attempt != attempts->rival)
+		return;
+	attempts->rival = attempts->latest;
+	attempts->latest = attempt;
+	booking_swap(call);
+}
+
+/* The latest attempt has ended. Returns whether its rival runs on in its place. No hedge begins after this. */
+static bool end_race(struct model_call *call)
+{
+	struct call_attempts *attempts = &call->attempts;
 
 	timer_disarm(request_timers(call->request), &attempts->hedge_timer);
+	if (!attempts->rival)
+		return false;
+	attempts->latest = attempts->rival;
 	attempts->rival = NULL;
-	return other;
+	booking_take_rival(call);
+	return true;
 }
 
 /* Cancels the other attempt of a hedge, and charges for its prompt and any output so far. */
 static void keep_only(struct model_call *call, struct attempt *attempt)
 {
-	struct attempt *outrun = end_race(call, attempt);
+	struct attempt *outrun = attempt == call->attempts.rival ? call->attempts.latest : call->attempts.rival;
 
+	if (outrun) {
+		if (attempt->state == ATTEMPT_FAILED) /* its cost is booked first */
+			end_race(call);
+		turn_to(call, outrun);
+		http_call_note_unsent(&outrun->http);
+		if (attempt_reached_provider(outrun) && !outrun->http.unsent)
+			unfinished_charge_earlier(call, outrun);
+		else
+			unfinished_leave_uncharged(call, outrun);
+		attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
+		hand_on_place(call, outrun);
+		receipt_add_attempt(call, outrun);
+	}
+	end_race(call);
 	call->attempts.latest = attempt;
-	if (!outrun)
-		return;
-	http_call_note_unsent(&outrun->http);
-	if (attempt_reached_provider(outrun) && !outrun->http.unsent)
-		unfinished_charge_earlier(call, outrun);
-	else
-		unfinished_leave_uncharged(call, outrun);
-	attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
-	hand_on_place(call, outrun);
-	receipt_add_attempt(call, outrun);
 }
 
 void model_cancel(struct call *base)
@@ -343,7 +363,6 @@ static void withdraw(struct model_call *call, struct attempt *attempt)
 {
 	struct call_attempts *attempts = &call->attempts;
 
-	assert(!attempts->rival); /* a call that reserves money makes no hedge */
 	sent_prompt_reprice(call, attempt);
 	attempt_withdraw(attempt);
 	attempts->next_candidate = (unsigned)(attempt->candidate - call->plan.candidates);
@@ -393,10 +412,27 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	return attempt;
 }
 
+/* The first attempt may have ended, or begun to answer, while the money was asked for. */
+static bool start_hedge(struct model_call *call, const struct candidate *candidate)
+{
+	struct attempt *first = call->attempts.latest, *second;
+
+	if (call->base.step != CALL_AWAIT || !hedge_may_help(call, first) || !may_make_another(call))
+		return false;
+	call->attempts.next_candidate++;
+	second = launch(call, candidate);
+	if (!second || !attempt_is_running(second))
+		return false;
+	call->attempts.rival = first;
+	call->attempts.latest = second;
+	metric_add(&call->shard->metrics.hedges, 1);
+	return true;
+}
+
 static void launch_hedge(struct timer *timer)
 {
 	struct model_call *call = container_of(timer, struct model_call, attempts.hedge_timer);
-	struct attempt *first = call->attempts.latest, *second;
+	struct attempt *first = call->attempts.latest;
 	const struct candidate *candidate;
 
 	if (request_postpones(call->request, timer))
@@ -405,15 +441,8 @@ static void launch_hedge(struct timer *timer)
 	assert(call->base.step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
 		note_number(call, INPUT_HEDGED, plan_attempt_name(first->candidate));
-	if (!candidate || !may_make_another(call))
-		return;
-	call->attempts.next_candidate++;
-	second = launch(call, candidate);
-	if (!second || !attempt_is_running(second))
-		return;
-	call->attempts.rival = first;
-	call->attempts.latest = second;
-	metric_add(&call->shard->metrics.hedges, 1);
+	if (candidate && !money_is_awaited(call))
+		budget_reserve_hedge(call, candidate, start_hedge);
 }
 
 static void schedule_hedge(struct model_call *call, const struct attempt *first)
@@ -527,7 +556,7 @@ static enum call_step pause_or_give_up(struct model_call *call)
 static enum call_step go_on_answering(struct model_call *call, struct attempt *attempt)
 {
 	bool is_over = call->body.usage_wait || revocation_has_ended(&call->base);
-	enum admission admission = is_over ? ADMISSION_REFUSED : budget_admit_further(call, attempt->candidate);
+	enum admission admission = is_over ? ADMISSION_REFUSED : budget_admit(call, attempt->candidate);
 
 	if (admission == ADMISSION_PENDING)
 		return CALL_WAIT;
@@ -541,11 +570,13 @@ enum call_step step_attempt(struct call *base)
 	const struct candidate *candidate;
 	bool may_go_on = true;
 
+	if (call->budget.hedge)
+		return CALL_WAIT; /* the reply about its money brings the call back here */
 	if (call->attempts.latest && attempt_waits_to_go_on(call->attempts.latest))
 		return go_on_answering(call, call->attempts.latest);
 	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
 	if (call->attempts.latest || call->attempts.withdrawn)
-		unfinished_note_pause(call);
+		unfinished_note_now(call);
 	if (call->attempts.repeat && timer_armed(&call->attempts.repeat->timer))
 		return CALL_WAIT; /* a credential's owner shard replied during the pause */
 	if (call->payload.stream)
@@ -643,7 +674,7 @@ static enum call_step continue_stream(struct model_call *call, struct attempt *b
 	const struct limit_use use = use_of(&broken->usage);
 
 	limits_settle_credential(call, &use);
-	if (broken->output_bytes)
+	if (broken->output_bytes || attempt_failure_is_billed(broken))
 		unfinished_charge_earlier(call, broken);
 	else
 		unfinished_leave_uncharged(call, broken);
@@ -659,7 +690,7 @@ static enum call_step after_content(struct model_call *call, struct attempt *att
 {
 	if (attempt->recovery.possible && !call->body.usage_wait)
 		return continue_stream(call, attempt);
-	if (attempt->output_bytes || !attempt->options.continues)
+	if (attempt->output_bytes || !attempt->options.continues || attempt_failure_is_billed(attempt))
 		unfinished_charge(call, attempt);
 	else
 		unfinished_leave_uncharged(call, attempt);
@@ -669,28 +700,23 @@ static enum call_step after_content(struct model_call *call, struct attempt *att
 static enum call_step before_content(struct model_call *call, struct attempt *attempt)
 {
 	struct limit_use use = {.undone = attempt->unwritten || attempt->http.may_be_stale}; /* else it is a request */
-	struct attempt *other;
 
-	if (unfinished_failure_is_charged(call, attempt)) {
+	if (attempt_failure_is_billed(attempt)) {
 		unfinished_charge_earlier(call, attempt);
 		use = use_of(&attempt->usage);
 		use.undone = attempt->unwritten;
 	} else {
 		unfinished_leave_uncharged(call, attempt);
 	}
+	limits_settle_credential(call, &use);
 	if (call->body.usage_wait)
 		return CALL_ABANDON;
 	if (failure_is_final(&attempt->failure) && !attempt->unwritten && !call->choice.leaves_share) {
 		keep_only(call, attempt);
 		return give_up(call);
 	}
-	limits_settle_credential(call, &use);
 	repeat_note_failure(call, attempt);
-	other = end_race(call, attempt);
-	if (!other)
-		return CALL_ATTEMPT;
-	call->attempts.latest = other;
-	return CALL_WAIT;
+	return end_race(call) ? CALL_WAIT : CALL_ATTEMPT;
 }
 
 enum call_step step_attempt_ended(struct call *base)
@@ -707,10 +733,11 @@ enum call_step step_attempt_ended(struct call *base)
 		return CALL_ATTEMPT;
 	}
 	assert(attempt->state == ATTEMPT_FAILED);
+	turn_to(call, attempt);
 	if (attempt_has_outgrown(attempt)) {
 		withdraw(call, attempt);
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
-		return CALL_ATTEMPT;
+		return end_race(call) ? CALL_WAIT : CALL_ATTEMPT;
 	}
 	note_failure(call, attempt);
 	if (call->stream.first_content_ns)

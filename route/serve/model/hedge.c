@@ -1,7 +1,8 @@
 /*
  * When to hedge, and with which candidate. If the first attempt is slower than most, a second goes to the next
  * candidate beside it. The first to deliver content or a whole response wins; the other is cancelled and charged.
- * Credentials with limits of their own are not hedged, since a call asks only one of them at a time.
+ * It reserves for itself, and starts only if that money is free. Credentials with limits of their own are not hedged,
+ * since a call asks only one of them at a time.
  */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/steps.h"
@@ -32,12 +33,22 @@ uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first)
 	return after_ns ? first->started_ns + after_ns : 0;
 }
 
+/* Only the latest attempt can be withdrawn, so a body that may yet outgrow its reservation gets no hedge. */
+bool hedge_may_help(const struct model_call *call, const struct attempt *first)
+{
+	if (!attempt_is_running(first) || first->committed || first->state == ATTEMPT_COLLECTING)
+		return false; /* the response is arriving */
+	if (call->shadow || call->body.usage_wait)
+		return false; /* no client waits */
+	return !call->request->offloaded && (first->connection.in_use || !first->options.text_limit.text_bytes);
+}
+
 const struct candidate *hedge_candidate(struct model_call *call, const struct attempt *first)
 {
 	struct plan *plan = &call->plan;
 	const struct candidate *candidate;
 
-	if (first->state == ATTEMPT_COLLECTING || call->shadow) /* the response is arriving, or no client waits */
+	if (!hedge_may_help(call, first))
 		return NULL;
 	plan_other_provider_first(plan, (unsigned)(first->candidate - plan->candidates), call->attempts.next_candidate);
 	candidate = call_next_candidate(call);

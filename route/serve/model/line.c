@@ -159,8 +159,11 @@ static int64_t bound_nusd(struct model_call *call, const struct candidate *candi
 	if (call->budget.estimates)
 		return likely_or_half_nusd(call, &in_batch, priced);
 	if (call->budget.open_ended) {
+		const struct candidate_terms terms = reservation_terms(call, &in_batch);
+
 		if (model.max_output_tokens || model.defaults.max_tokens)
-			tokens = output_paid_tokens(call, &in_batch, BUDGET_REQUEST_MAX_NUSD);
+			tokens = rule_most_tokens(
+				&terms.rule, terms.rule.cost_nusd, terms.rule.whole_tokens, BUDGET_REQUEST_MAX_NUSD);
 		output_limit(call, candidate, tokens);
 		if (call->budget.sure_cap_tokens) /* a line that is refused cannot be sent again */
 			call->budget.output_cap_tokens = call->budget.sure_cap_tokens;

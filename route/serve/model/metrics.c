@@ -3,15 +3,13 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/trace.h"
+#include "route/serve/model/billing/billing.h"
 #include "route/serve/model/cache/cache.h"
 
-static void count_by_model(const struct model_call *call, struct model_series *series)
+static void count_by_model(const struct model_call *call)
 {
 	const struct request *request = call->request;
-	const struct candidate *candidate = call->attempts.latest->candidate;
-	const struct series_key key = {candidate->model->id, candidate->provider->name,
-		provider_telemetry_name(candidate->provider), call->payload.api};
-	struct series_figures *figures = model_series_find(series, request->worker->shard->index, &key);
+	struct series_figures *figures = bill_count_usage(call, call->attempts.latest);
 	enum series_outcome outcome = request->status < 400 ? SERIES_OK : SERIES_ERROR;
 
 	if (request->status == STATUS_CLIENT_GONE)
@@ -21,7 +19,6 @@ static void count_by_model(const struct model_call *call, struct model_series *s
 	if (call->stream.first_content_ns)
 		series_record(&figures->first_token_ns, first_token_bounds_ns,
 			call->stream.first_content_ns - request->received_ns);
-	series_count_usage(figures, &call->base.charge.usage, call->base.charge.cost.total_nusd);
 }
 
 void call_count_usage(const struct model_call *call)
@@ -31,7 +28,7 @@ void call_count_usage(const struct model_call *call)
 	const struct telemetry *telemetry = call->request->worker->services->telemetry;
 
 	if (telemetry && call->attempts.latest)
-		count_by_model(call, telemetry->series);
+		count_by_model(call);
 	metric_add(&metrics->tokens[TOKENS_PROMPT], total->usage.prompt_tokens);
 	metric_add(&metrics->tokens[TOKENS_COMPLETION], total->usage.completion_tokens);
 	metric_add(&metrics->tokens[TOKENS_CACHED], total->usage.cached_tokens);

@@ -14,7 +14,6 @@
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/state/shadow.h"
-#include "route/serve/model/billing/unfinished.h"
 #include "route/serve/request/unpriced.h"
 
 static struct slice credential_name(const struct candidate *candidate)
@@ -34,7 +33,7 @@ static uint64_t failure_flags(const struct model_call *call, const struct attemp
 		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
 	if (attempt->unwritten)
 		return flags | FAILED_UNWRITTEN;
-	if (unfinished_failure_is_charged(call, attempt))
+	if (attempt_failure_is_billed(attempt))
 		flags |= FAILED_BILLED;
 	return flags | (failure_is_final(failure) ? FAILED_FOR_GOOD : 0);
 }

@@ -3,6 +3,7 @@
  * pause. A long conversation also stays for one repeat before the other candidates, which lack its prompt cache.
  * A repeat is admitted like any other attempt, so it must fit the budgets and the credential's limits.
  */
+#include "route/serve/model/billing/billing.h"
 #include "route/serve/model/steps.h"
 
 #include "core/clock.h"
@@ -70,7 +71,7 @@ bool repeat_may_stay(const struct model_call *call)
 void repeat_stay(struct model_call *call)
 {
 	call->attempts.next_candidate = 0;
-	call->budget.asked_for = call->budget.widened_for = NULL;
+	budget_ask_anew(call);
 }
 
 void repeat_count_stay(struct model_call *call)
@@ -199,7 +200,7 @@ void repeat_rewind(struct model_call *call, const struct candidate *candidate)
 	call->plan.candidates[index].skipped_for = 0;
 	call->plan.candidate_count = index + 1;
 	call->attempts.next_candidate = index;
-	call->budget.asked_for = call->budget.widened_for = NULL;
+	budget_ask_anew(call);
 }
 
 /* The retry budget is asked first, so that no call pauses for a repeat that it will not get. */

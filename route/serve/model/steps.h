@@ -53,6 +53,7 @@ static inline bool repeat_is_due(const struct model_call *call)
 /* hedge.c */
 uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first);                   /* 0: never */
 const struct candidate *hedge_candidate(struct model_call *call, const struct attempt *first); /* NULL: none now */
+bool hedge_may_help(const struct model_call *call, const struct attempt *first);
 
 /* answer.c */
 call_step_function step_settle, step_model_answer, step_model_refuse, step_model_fail, step_model_abandon;

@@ -2,6 +2,8 @@
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/billing/billing.h"
 
+#include "route/outputs/telemetry/telemetry.h"
+#include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/model/billing/service_tier.h"
 #include "route/metering/money/hourly.h"
@@ -75,9 +77,9 @@ void bill_sum(const struct model_call *call, const struct attempt *attempt, stru
 		return;
 	}
 	if (bill_allowance(call, attempt->candidate->model))
-		total->free_tokens += draw_allowance(
-			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost, items);
+		total->free_tokens += draw_allowance(&usage, call->base.limits.key.ask.allowance_tokens, &cost, items);
 	cost_add(&total->cost, cost);
+	total->cost.source = cost.source; /* each earlier attempt has noted its own */
 	if (attempt->notes.uses_prompt_cache)
 		total->prompt_cache_savings_nusd = add_nusd(earlier->prompt_cache_savings_nusd,
 			prompt_cache_savings_nusd(call, attempt, usage.prompt_tokens + usage.completion_tokens,
@@ -116,8 +118,76 @@ void bill_charge(struct model_call *call, struct attempt *attempt)
 		service_tier_note_served(call, attempt);
 }
 
+/* Returns the tokens that have come since the last attempt was kept. */
+static struct usage own_usage(const struct model_call *call)
+{
+	const struct usage *all = &call->base.charge.usage, *earlier = &call->bill.earlier.usage;
+
+#define OWN(kind) .kind = all->kind - earlier->kind
+	return (struct usage){OWN(prompt_tokens), OWN(completion_tokens), OWN(cached_tokens), OWN(cache_write_tokens),
+		OWN(reasoning_tokens)};
+}
+
+struct series_figures *bill_count_usage(const struct model_call *call, const struct attempt *attempt)
+{
+	const struct worker *worker = call->request->worker;
+	const struct candidate *candidate = attempt->candidate;
+	const struct series_key key = {candidate->model->id, candidate->provider->name,
+		provider_telemetry_name(candidate->provider), call->payload.api};
+	struct series_figures *figures =
+		model_series_find(worker->services->telemetry->series, worker->shard->index, &key);
+	const struct usage usage = own_usage(call);
+
+	series_count_usage(figures, &usage, call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
+	return figures;
+}
+
+/* Adds the attempt to the receipt's earlier charges. Without room for that, it counts for the last attempt there. */
+static void list_charge(struct model_call *call, const struct attempt *attempt)
+{
+	const struct charge *all = &call->base.charge, *earlier = &call->bill.earlier;
+	const struct limit_request *key = &call->base.limits.key;
+	const struct candidate *candidate = attempt->candidate;
+	const struct usage usage = own_usage(call);
+	struct slice *list = &call->base.receipt.earlier_charges;
+	uint64_t accounts[LIMIT_BUDGETS_MAX];
+	const struct receipt_charge charge = {.provider = slice_of_string(candidate->provider->name),
+		.model = slice_of_string(candidate->model->id),
+		.upstream_model = attempt_upstream_model(attempt),
+		.credential = candidate->credential ? slice_of_nonempty(candidate->credential->name) : SLICE_NONE,
+		.accounts = key->admitted ? limit_subject_accounts(key->subject, accounts) : SLICE_NONE,
+		.prompt_tokens = usage.prompt_tokens,
+		.completion_tokens = usage.completion_tokens,
+		.cached_tokens = usage.cached_tokens,
+		.cache_write_tokens = usage.cache_write_tokens,
+		.free_tokens = all->free_tokens - earlier->free_tokens,
+		.provider_cost_nusd = all->cost.provider_nusd - earlier->cost.provider_nusd,
+		.platform_fee_nusd = all->cost.fee_nusd - earlier->cost.fee_nusd,
+		.cost_source = all->cost.source,
+		.hosted = candidate->model->hosted,
+		.cost_incomplete = all->cost.incomplete};
+	char memory[RECEIPT_CHARGES_BYTES_MAX];
+	struct packer p = PACKER(memory);
+	struct slice longer;
+
+	if (call_is_paid_by_caller(call) ||
+		!(charge.provider_cost_nusd || usage.prompt_tokens || usage.completion_tokens))
+		return;
+	if (list->size)
+		pack_slice(&p, *list);
+	receipt_pack_charge(&p, &charge);
+	longer = p.full ? SLICE_NONE : arena_copy(&call->request->arena, packed(&p));
+	if (longer.data)
+		*list = longer;
+}
+
 void bill_keep_charge(struct model_call *call)
 {
+	if (call->bill.charged) {
+		list_charge(call, call->bill.charged);
+		if (call->request->worker->services->telemetry)
+			bill_count_usage(call, call->bill.charged);
+	}
 	call->bill.charged = NULL;
 	call->bill.earlier = call->base.charge;
 	cost_items_keep(&call->base.receipt.items);

@@ -18,7 +18,8 @@ const struct allowance *bill_allowance(
 	const struct model_call *call, const struct model_settings *model);        /* NULL: none */
 void bill_charge(struct model_call *call, struct attempt *attempt);                /* replaces the previous charge */
 void bill_mark_incomplete(struct model_call *call, const struct attempt *attempt); /* it may be billed otherwise */
-void bill_keep_charge(struct model_call *call); /* makes it permanent: later charges add to it */
+void bill_keep_charge(struct model_call *call); /* as its attempt's own: later charges add to it */
+struct series_figures *bill_count_usage(const struct model_call *call, const struct attempt *attempt); /* since then */
 void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt); /* for a replay */
 
 /*
@@ -74,18 +75,34 @@ static inline bool price_applies(const struct model_call *call, const struct can
 	return price_subject(call, candidate)->has_budget || price_is_hosted(call, candidate);
 }
 
+/* Returns the allowance whose tokens are free for the candidate, or NULL. They would cover other models' cost too. */
+static inline const struct allowance *price_allowance(const struct model_call *call, const struct candidate *candidate)
+{
+	return call->body.side.nusd || call->body.side.growing
+		       ? nullptr
+		       : limit_allowance_of(call->base.limits.key.subject, candidate->model);
+}
+
 /* budget.c */
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
 
-/* Returns what the budget for one request allows beyond the candidate's least output. */
-int64_t budget_allowed_nusd(const struct model_call *call, const struct candidate *candidate);
+/* Lets the next candidate ask from the start, even if it has asked before. */
+static inline void budget_ask_anew(struct model_call *call)
+{
+	call->budget.asked_for = nullptr;
+	call->budget.ample_for = nullptr;
+}
+
+/* Calls start(), now or later, if all of a hedge's money is free. It returns whether the hedge runs. */
+typedef bool hedge_start(struct model_call *call, const struct candidate *candidate);
+void budget_reserve_hedge(struct model_call *call, const struct candidate *candidate, hedge_start *start);
 
 /* Asks the cluster early for the money of a priced call's expected output: see route/serve/call/ahead.h. */
 void budget_ask_ahead(struct model_call *call);
 
-/* For a long answer. The first charges the requests so far and prices the next one; the second reserves for that. */
+/* For a long answer: charges the requests so far, and prices the next one for budget_admit(). */
 void budget_price_further(struct model_call *call, struct attempt *attempt);
-enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate);
+
 /*
  * Sets call->base.error and returns true if the last candidate was skipped or capped for money that is out of reach, or
  * that the call could not wait for.
@@ -97,9 +114,6 @@ void budget_draw_replayed(struct model_call *call, const struct candidate *candi
 
 /* bounds.c */
 bool bounds_find(struct model_call *call); /* sets budget.bounded and each candidate's subject; false: out of memory */
-bool bounds_differ(const struct model_call *call, const struct candidate *candidate); /* from those reserved in */
-/* Gives back all that is reserved, and holds the call against the candidate's subject. False: out of memory. */
-bool bounds_move(struct model_call *call, const struct candidate *candidate);
 /* These need budget.bounded. The second takes a call that has ended out of the bounds of an advisor that was not asked.
  */
 bool bounds_cover_other_model(const struct model_call *call, const struct candidate *candidate);

@@ -8,14 +8,9 @@
  */
 #include "route/serve/model/billing/billing.h"
 
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/side_calls.h"
-#include "route/serve/model/billing/unaccounted.h"
 #include "route/settings/model_index.h"
-
-struct release {
-	struct limit_extension extension;
-	struct request *request;
-};
 
 struct of_candidate {
 	const struct model_call *call;
@@ -98,51 +93,6 @@ bool bounds_find(struct model_call *call)
 	return true;
 }
 
-bool bounds_differ(const struct model_call *call, const struct candidate *candidate)
-{
-	return call->budget.bounded && limit_subjects_differ(call->base.limits.key.subject, candidate->subject);
-}
-
-static void released(struct limit_extension *extension)
-{
-	request_release(container_of(extension, struct release, extension)->request);
-}
-
-/*
- * Gives the reservation back without waiting for the reply. The owner shard reads its messages in order, so it frees
- * this money before it is asked for the candidate's.
- */
-bool bounds_move(struct model_call *call, const struct candidate *candidate)
-{
-	struct limit_request *key = &call->base.limits.key;
-	struct release *release = arena_alloc(&call->request->arena, sizeof(*release));
-
-	if (!release)
-		return false;
-	*release = (struct release){.request = call->request,
-		.extension = {.subject = key->subject,
-			.shard = key->shard,
-			.nusd = key->ask.nusd,
-			.balance_nusd = limit_ask_balance_nusd(&key->ask),
-			.moment = key->ask.moment,
-			.granted = true,
-			.allowance = key->ask.allowance,
-			.allowance_tokens = key->ask.allowance_tokens,
-			.returned = released}};
-	if (limit_extension_give_back(&release->extension) == 0)
-		request_hold(call->request);
-	if (call->budget.bounded)
-		key->subject = candidate->subject;
-	key->ask.nusd = key->ask.unhosted_nusd = 0;
-	key->ask.allowance = NULL;
-	key->ask.allowance_tokens = 0;
-	call->budget.asked_for = call->budget.widened_for = NULL;
-	call->budget.ample_for = NULL;
-	if (call->base.run)
-		call_run_trim(&call->base);
-	return true;
-}
-
 static bool other_model_has_worked(const struct attempt *attempt)
 {
 	const struct usage_items *items = attempt->notes.items;
@@ -153,23 +103,21 @@ static bool other_model_has_worked(const struct attempt *attempt)
 	return false;
 }
 
-/* An earlier attempt's charge may be another model's, and an extension on its way is for all the bounds. */
+/* An extension on its way is for all the bounds. */
 static bool may_leave_any(const struct model_call *call)
 {
 	const struct attempt *latest = call->attempts.latest;
 
-	return call->base.limits.key.admitted && call->base.charge.cost.total_nusd && latest &&
-	       !call->bill.earlier.cost.total_nusd && !call->budget.extending && !other_model_has_worked(latest) &&
+	return call->base.limits.key.admitted && call->base.charge.cost.total_nusd > call->base.booked.nusd && latest &&
+	       !call->budget.extending && !other_model_has_worked(latest) &&
 	       bounds_cover_other_model(call, latest->candidate);
 }
 
 /* The other accounts keep the reservation until the call is booked, so that no other call gets their money. */
 void bounds_leave_unused(struct model_call *call)
 {
-	struct limit_request *key = &call->base.limits.key;
-	const struct limit_subject *all = key->subject;
+	const struct limit_subject *all = call->base.limits.key.subject;
 	struct parting {
-		struct release release;
 		struct limit_subject kept, left;
 	} *parting = may_leave_any(call) ? arena_alloc(&call->request->arena, sizeof(*parting)) : NULL;
 
@@ -186,15 +134,5 @@ void bounds_leave_unused(struct model_call *call)
 		to->budgets[to->budget_count++] = *scope;
 	}
 	parting->kept.budgets[parting->kept.budget_count] = all->budgets[all->budget_count]; /* the balance */
-	parting->release = (struct release){.request = call->request,
-		.extension = {.subject = &parting->left,
-			.shard = key->shard,
-			.nusd = key->ask.nusd,
-			.moment = key->ask.moment,
-			.granted = true,
-			.returned = released}};
-	unaccounted_end_stream(call);
-	if (limit_extension_give_back(&parting->release.extension) == 0)
-		request_hold(call->request);
-	key->subject = &parting->kept;
+	booking_leave(call, &parting->kept, &parting->left);
 }

@@ -1,49 +1,50 @@
 /*
- * Extends the reservation of an admitted call before an attempt: for a more expensive candidate, and for the rest that
- * the rule asks for (reservation.h). Only one extension is in flight at a time.
+ * Reserves the money of each attempt of an admitted call, by asking the run and the owner shard for extensions, one at
+ * a time. The step is entered again after each reply, and enum reservation_state says what it has asked for.
  */
 #include "route/serve/model/billing/billing.h"
 
+#include "route/metering/money/hourly.h"
 #include "route/serve/call/ahead.h"
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/estimate.h"
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/reservation.h"
 #include "route/serve/model/billing/sent_prompt.h"
 #include "route/serve/model/state/wait.h"
 
+#include <assert.h>
 #include <sys/param.h>
+
+/* ---- asking ---- */
 
 static void add_to_reservation(struct model_call *call)
 {
 	const struct limit_extension *extension = &call->limits.extension;
 	struct limit_ask *reserved = &call->base.limits.key.ask;
-	struct call_budget *budget = &call->budget;
-	int64_t balance_nusd = limit_ask_balance_nusd(reserved) + extension->balance_nusd;
 
 	reserved->nusd += extension->nusd;
-	reserved->hosted |= extension->balance_nusd > 0;
-	reserved->unhosted_nusd = reserved->nusd - balance_nusd;
-	if (extension->allowance) {
-		reserved->allowance_tokens += extension->allowance_tokens;
-		budget->drawn_nusd += budget->growth.tokens ? 0 : extension->price_nusd;
-		budget->growth.tokens = 0;
-	}
+	if (!extension->allowance)
+		return;
+	reserved->allowance = extension->allowance;
+	reserved->allowance_tokens += extension->allowance_tokens;
+	call->budget.drawn_nusd += call->budget.state == RESERVATION_LEAST ? 0 : extension->price_nusd;
+	call->budget.growth.tokens = 0;
 }
 
-static enum admission take_decision(struct model_call *call, bool granted)
+static void take_hedge_money(struct model_call *call);
+
+static void take_decision(struct model_call *call, bool granted)
 {
 	call->budget.extending = false;
-	if (granted)
+	call->limits.extension.granted = granted;
+	if (granted && call->budget.hedge)
+		take_hedge_money(call);
+	else if (granted)
 		add_to_reservation(call);
+	call->budget.hedge = nullptr;
 	if (call->base.run)
 		call_run_trim(&call->base);
-	return granted ? ADMITTED : ADMISSION_REFUSED;
-}
-
-static void go_on(struct model_call *call, enum admission admission)
-{
-	if (admission != ADMISSION_PENDING)
-		call_wake(&call->base, CALL_ATTEMPT);
 }
 
 static void returned(struct limit_extension *extension)
@@ -56,160 +57,153 @@ static void decided(struct limit_extension *extension)
 {
 	struct model_call *call = container_of(extension, struct model_call, limits.extension);
 
-	if (call->base.limits.key.admitted)
-		go_on(call, take_decision(call, extension->granted));
-	else if (extension->granted && limit_extension_give_back(extension) == 0)
+	if (call->base.limits.key.admitted) {
+		take_decision(call, extension->granted);
+		call_wake(&call->base, CALL_ATTEMPT);
+	} else if (extension->granted && limit_extension_give_back(extension) == 0) {
 		request_hold(call->request);
+	}
 	request_release(call->request);
 }
 
-/*
- * Asks the owner shard for the extension. If only the run or the cost per request is limited, no owner shard has to be
- * asked.
- */
-static enum admission ask_budgets(struct model_call *call)
+/* If only the run or the cost per request is limited, no owner shard has to be asked. */
+static void ask_budgets(struct model_call *call)
 {
 	struct limit_extension *extension = &call->limits.extension;
 
-	extension->subject = call->base.limits.key.subject;
 	extension->shard = call->request->worker->limits;
 	extension->moment = call_moment(&call->base);
 	extension->price_nusd = extension->nusd;
 	extension->decided = decided;
 	extension->returned = returned;
-	if (!call->base.limits.key.admitted) {
-		extension->granted = true;
-	} else if (limit_extension_start(extension) == 0) {
-		call->budget.extending = true;
+	if (!call->base.limits.key.admitted)
+		take_decision(call, true);
+	else if (limit_extension_start(extension) == 0)
 		request_hold(call->request);
-		return ADMISSION_PENDING;
-	}
-	return take_decision(call, extension->granted);
+	else
+		take_decision(call, extension->granted);
 }
 
 static bool narrow(struct model_call *call, int64_t nusd);
 
-static enum admission ask_within_run(struct model_call *call)
+static void ask_within_run(struct model_call *call)
 {
 	struct limit_extension *extension = &call->limits.extension;
 	int64_t spare_nusd = call_run_spare_nusd(&call->base);
+	bool is_unreachable = extension->nusd > spare_nusd && call_run_is_unreachable(&call->base);
 
-	if (extension->nusd > spare_nusd && call_run_is_unreachable(&call->base)) {
+	if (is_unreachable)
 		extension->refusal.cause = BUDGET_OUT_OF_REACH;
-		call->budget.run_refused = true;
-		return take_decision(call, false);
-	}
-
-	call->budget.run_refused = extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd));
-	return call->budget.run_refused ? take_decision(call, false) : ask_budgets(call);
+	call->budget.run_refused =
+		is_unreachable || (extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd)));
+	if (call->budget.run_refused)
+		take_decision(call, false);
+	else
+		ask_budgets(call);
 }
 
 static void run_decided(struct call *base)
 {
-	go_on(model_call_of(base), ask_within_run(model_call_of(base)));
+	ask_within_run(model_call_of(base));
+	if (!model_call_of(base)->budget.extending)
+		call_wake(base, CALL_ATTEMPT);
 }
 
-/* Asks the run, and then the budgets, for call->limits.extension. The caller has set the amounts. */
-static enum admission extend(struct model_call *call)
+/* Asks the run, and then the budgets, for call->limits.extension. False: the reply will wake CALL_ATTEMPT. */
+static bool extend(struct model_call *call)
 {
 	call->limits.extension.refusal = (struct budget_refusal){0};
-	if (!call_run_has_budget(&call->base))
-		return ask_budgets(call);
-	if (call_run_extend(&call->base, &call->limits.extension, run_decided))
-		return ask_within_run(call);
 	call->budget.extending = true;
-	return ADMISSION_PENDING;
+	if (!call_run_has_budget(&call->base))
+		ask_budgets(call);
+	else if (call_run_extend(&call->base, &call->limits.extension, run_decided))
+		ask_within_run(call);
+	return !call->budget.extending;
+}
+
+/* A candidate asks for each thing at most once, and in this order. */
+static void move_to(struct model_call *call, enum reservation_state state)
+{
+	static constexpr uint8_t next[] = {[RESERVATION_NEW] = 1 << RESERVATION_LEAST | 1 << RESERVATION_REST,
+		[RESERVATION_LEAST] = 1 << RESERVATION_REST,
+		[RESERVATION_REST] = 1 << RESERVATION_ALL | 1 << RESERVATION_UNPAID,
+		[RESERVATION_ALL] = 1 << RESERVATION_UNPAID,
+		[RESERVATION_UNPAID] = 0};
+
+	assert(next[call->budget.state] >> state & 1 && !call->budget.extending);
+	call->budget.state = state;
 }
 
 /* ---- what a candidate has ---- */
 
-/* Returns the allowance that the call was admitted with, unless an earlier attempt may have used it. */
+/* A long answer's further request draws no further free tokens. */
 static const struct allowance *allowance_of(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct charge *earlier = &call->bill.earlier;
-
-	if (earlier->cost.total_nusd || earlier->free_tokens ||
-		(call->attempts.latest && call->attempts.latest->long_answer))
-		return NULL;
-	return bill_allowance(call, candidate->model);
+	if (!candidate->model->hosted || (call->attempts.latest && attempt_waits_to_go_on(call->attempts.latest)))
+		return nullptr;
+	return price_allowance(call, candidate);
 }
 
-static int64_t least_nusd(const struct model_call *call, const struct candidate *candidate)
-{
-	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
-}
-
-int64_t budget_allowed_nusd(const struct model_call *call, const struct candidate *candidate)
-{
-	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
-
-	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD
-				    : per_request_nusd - least_nusd(call, candidate) - candidate->unreserved_nusd;
-}
-
-/* Returns what is reserved beyond the candidate's least price. */
-static int64_t spare_nusd(const struct model_call *call, const struct candidate *candidate)
+/* Returns what the attempt holds. Free tokens count at their price. */
+static int64_t held_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_ask *reserved = &call->base.limits.key.ask;
-	int64_t nusd = price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd;
 
-	return allowance_of(call, candidate) ? call->budget.drawn_nusd : nusd - least_nusd(call, candidate);
+	return reserved->allowance && allowance_of(call, candidate) ? candidate->most_nusd + call->budget.drawn_nusd
+								    : reserved->nusd;
 }
 
-static void ask_for_tokens(struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
+/* Sets the extension to all of `nusd` or nothing. Of so many tokens, those that are left of an allowance are free. */
+static void ask_for(struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
 {
 	struct limit_extension *more = &call->limits.extension;
 
+	more->subject = price_subject(call, candidate);
 	more->nusd = nusd;
 	more->balance_nusd = price_is_hosted(call, candidate) ? nusd : 0;
+	more->held_nusd = call->base.limits.key.ask.nusd;
 	more->allowance = allowance_of(call, candidate);
 	more->allowance_tokens = tokens;
 	more->flexible = false;
-	more->lone = NULL;
+	more->lone = nullptr;
 }
 
-/* ---- another candidate ---- */
-
-/*
- * Sets the extension to what the candidate lacks, and returns whether that is anything. A reservation is held until the
- * call ends, so a cheaper candidate needs nothing more.
- */
-static bool needs_more(struct model_call *call, const struct candidate *candidate)
+static enum admission skip(struct model_call *call, const struct candidate *candidate)
 {
-	struct limit_extension *more = &call->limits.extension;
+	call_skip(call, candidate, VERDICT_OVER_BUDGET);
+	return ADMISSION_REFUSED;
+}
+
+/* ---- the least price ---- */
+
+/* Makes sure that what the call holds lies in the candidate's accounts. False: out of memory. */
+static bool turn_to_accounts(struct model_call *call, const struct candidate *candidate)
+{
+	const struct limit_request *key = &call->base.limits.key;
+
+	if (key->ask.hosted != price_is_hosted(call, candidate) ||
+		key->ask.allowance != allowance_of(call, candidate) ||
+		(call->budget.bounded && limit_subjects_differ(key->subject, candidate->subject)))
+		return booking_move(call, candidate);
+	return !call->attempts.count || booking_catch_up(call);
+}
+
+/* Sets the extension to what the attempt lacks of its least price, and returns whether that is anything. */
+static bool lacks_least(struct model_call *call, const struct candidate *candidate)
+{
+	const struct call_budget *budget = &call->budget;
 	const struct limit_ask *reserved = &call->base.limits.key.ask;
-	int64_t needed_nusd = least_nusd(call, candidate);
+	uint64_t output_tokens =
+		budget->open_ended ? budget->least_tokens * budget->answer_count : budget->output_tokens;
 
-	if (call->budget.growth.of != candidate || !allowance_of(call, candidate))
-		call->budget.growth.tokens = 0;
-	if (allowance_of(
-		    call, candidate)) { /* the same model: its free and its paid part are reserved, but for growth */
-		ask_for_tokens(call, candidate, call->budget.growth.tokens, call->budget.growth.nusd);
-		return call->budget.growth.tokens > 0;
+	if (reserved->allowance && allowance_of(call, candidate)) { /* it has all but what its body has grown by */
+		ask_for(call, candidate, budget->growth.tokens, budget->growth.nusd);
+		return budget->growth.of == candidate && budget->growth.tokens;
 	}
-	more->allowance = NULL;
-	more->flexible = false;
-	more->lone = NULL;
-	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
-	more->balance_nusd =
-		price_is_hosted(call, candidate) ? MAX(needed_nusd - limit_ask_balance_nusd(reserved), 0) : 0;
-	return more->nusd || more->balance_nusd;
-}
-
-/*
- * Whether an earlier attempt's charge rules the candidate out. A receipt has one payer, one set of bounds and free
- * tokens of one model, so an earlier charge restricts later attempts.
- */
-static bool changes_payer(const struct model_call *call, const struct candidate *candidate)
-{
-	const struct charge *earlier = &call->bill.earlier;
-
-	if (bounds_differ(call, candidate) && (earlier->cost.total_nusd || earlier->free_tokens))
-		return true;
-	if (earlier->free_tokens)
-		return !bill_allowance(call, candidate->model);
-	return earlier->cost.total_nusd &&
-	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
+	if (candidate->most_nusd <= reserved->nusd)
+		return false;
+	ask_for(call, candidate, budget->prompt_tokens + output_tokens, candidate->most_nusd - reserved->nusd);
+	return true;
 }
 
 /*
@@ -220,10 +214,10 @@ static void refuse_growth(struct model_call *call, const struct candidate *candi
 {
 	struct call *base = &call->base;
 
-	if (budget_allowed_nusd(call, candidate) < 0)
-		limit_refuse_per_request(base, least_nusd(call, candidate) + candidate->unreserved_nusd);
+	if (reservation_allowed_nusd(call, candidate) < 0)
+		limit_refuse_per_request(base, candidate->most_nusd + candidate->unreserved_nusd);
 	else if (call->budget.run_refused)
-		call_run_refuse(base, least_nusd(call, candidate));
+		call_run_refuse(base, candidate->most_nusd);
 	else
 		limit_refuse_extension(base, &call->limits.extension);
 	sent_prompt_keep_refusal(call);
@@ -233,52 +227,58 @@ static void refuse_growth(struct model_call *call, const struct candidate *candi
 static bool is_retry_crowded(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct budget_refusal *refusal = &call->limits.extension.refusal;
-	int64_t nusd = least_nusd(call, candidate);
 
 	return call->attempts.failure && !attempt_waits_to_go_on(call->attempts.latest) && call_awaits_money(call) &&
-	       refusal->cause == BUDGET_SPENT && nusd <= reservation_room(call, candidate).idle_nusd &&
-	       (call->budget.run_refused || nusd <= budget_refusal_idle_nusd(refusal));
+	       refusal->cause == BUDGET_SPENT && candidate->most_nusd <= reservation_room(call, candidate).idle_nusd &&
+	       (call->budget.run_refused || candidate->most_nusd <= budget_refusal_idle_nusd(refusal));
 }
 
 static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
-	enum admission admission = ADMISSION_REFUSED;
-	bool may_pay = !changes_payer(call, candidate) && budget_allowed_nusd(call, candidate) >= 0;
+	bool is_allowed = reservation_allowed_nusd(call, candidate) >= 0;
 
-	if (may_pay && bounds_differ(call, candidate))
-		may_pay = bounds_move(call, candidate);
-	if (may_pay && !needs_more(call, candidate))
+	if (budget->asked_for != candidate) {
+		if (is_allowed && !(call->attempts.latest && attempt_waits_to_go_on(call->attempts.latest)) &&
+			!turn_to_accounts(call, candidate))
+			return skip(call, candidate);
+		budget->asked_for = candidate;
+		budget->state = RESERVATION_NEW;
+		if (is_allowed && lacks_least(call, candidate)) {
+			move_to(call, RESERVATION_LEAST);
+			if (!extend(call))
+				return ADMISSION_PENDING;
+		}
+	}
+	if (is_allowed && (budget->state != RESERVATION_LEAST || call->limits.extension.granted))
 		return ADMITTED;
-	if (may_pay && budget->asked_for != candidate)
-		admission = extend(call);
-	budget->asked_for = candidate;
-	if (admission != ADMISSION_REFUSED)
-		return admission;
-	if (may_pay && is_retry_crowded(call, candidate))
+	if (is_allowed && is_retry_crowded(call, candidate))
 		return ADMISSION_CROWDED;
 	if (budget->growth.of == candidate && call->attempts.withdrawn && !call->attempts.failure)
 		refuse_growth(call, candidate);
-	call_skip(call, candidate, VERDICT_OVER_BUDGET);
-	return ADMISSION_REFUSED;
+	return skip(call, candidate);
 }
 
 /* ---- the rest of the reservation ---- */
 
-/* Sets the extension to what the call lacks for answers of `tokens`. False: it lacks nothing. */
-static bool ask_for_rest(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+static uint64_t tokens_paid_by(const struct candidate_terms *terms, int64_t nusd)
+{
+	return rule_most_tokens(&terms->rule, terms->rule.cost_nusd, terms->rule.whole_tokens, nusd);
+}
+
+/* Sets the extension to what the call lacks for answers of `tokens`, or to less. False: it lacks nothing. */
+static bool ask_for_rest(struct model_call *call, const struct candidate_terms *terms, uint64_t tokens)
 {
 	struct limit_extension *more = &call->limits.extension;
-	int64_t reserved_nusd = spare_nusd(call, candidate);
-	int64_t nusd = reservation_rest_nusd(call, candidate, tokens) - reserved_nusd;
+	int64_t has_nusd = held_nusd(call, terms->candidate),
+		nusd = rule_reserved_nusd(&terms->rule, tokens) - has_nusd;
 	uint64_t paid_tokens;
 
 	if (nusd <= 0)
 		return false;
-	paid_tokens = allowance_of(call, candidate) ? output_paid_tokens(call, candidate, reserved_nusd) : tokens;
-	ask_for_tokens(call, candidate, (tokens - paid_tokens) * call->budget.answer_count, nusd);
+	paid_tokens = allowance_of(call, terms->candidate) ? tokens_paid_by(terms, has_nusd) : tokens;
+	ask_for(call, terms->candidate, (tokens - paid_tokens) * call->budget.answer_count, nusd);
 	more->flexible = true;
-	more->held_nusd = call->base.limits.key.ask.nusd;
 	more->has_token_limit = call->payload.counts.output_bounded;
 	/* Only the first answer's finish is watched. */
 	more->takes_what_is_near = call->budget.open_ended && call->budget.answer_count == 1;
@@ -288,12 +288,11 @@ static bool ask_for_rest(struct model_call *call, const struct candidate *candid
 /* Lowers the extension to so much money. Free tokens go with their price. */
 static bool narrow(struct model_call *call, int64_t nusd)
 {
-	const struct candidate *candidate = call->budget.widened_for;
+	const struct candidate_terms terms = reservation_terms(call, call->budget.asked_for);
 	struct limit_extension *more = &call->limits.extension;
 
 	if (more->allowance)
-		return ask_for_rest(
-			call, candidate, output_paid_tokens(call, candidate, spare_nusd(call, candidate) + nusd));
+		return ask_for_rest(call, &terms, tokens_paid_by(&terms, held_nusd(call, terms.candidate) + nusd));
 	more->nusd = nusd;
 	more->balance_nusd = MIN(more->balance_nusd, nusd);
 	return nusd > 0;
@@ -304,61 +303,31 @@ static bool is_out_of_reach(const struct model_call *call)
 	return call->limits.extension.refusal.cause != BUDGET_SPENT;
 }
 
-static bool took_what_is_near(const struct model_call *call)
+/* What an exact limit has granted is paid for, also where it is free tokens. */
+static int64_t unspent_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct limit_extension *more = &call->limits.extension;
-
-	return !call->budget.run_refused && !call->budget.insisted && more->takes_what_is_near &&
-	       more->rights.stays_out_of_reach;
-}
-
-/* Returns what the unspent money pays beyond the candidate's least price, whatever other calls have reserved. */
-static int64_t payable_nusd(const struct model_call *call, const struct candidate *candidate)
-{
-	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	int64_t idle_nusd = reservation_room(call, candidate).idle_nusd;
 
 	idle_nusd = MIN(idle_nusd, call->limits.extension.reachable_nusd);
-	if (call->budget.estimates)
-		return idle_nusd - least_nusd(call, candidate);
-	if (allowance_of(call, candidate)) /* No call waits for more because some of its tokens are free. */
-		return MAX(
-			idle_nusd - least_nusd(call, candidate) - reserved->unhosted_nusd, spare_nusd(call, candidate));
-	return add_nusd(MAX(idle_nusd - reserved->nusd, 0), spare_nusd(call, candidate));
-}
-
-static uint64_t tokens_paid_by(const struct model_call *call, const struct candidate *candidate, int64_t nusd)
-{
-	int64_t allowed_nusd = budget_allowed_nusd(call, candidate);
-
-	return output_paid_tokens(call, candidate, MIN(nusd, allowed_nusd));
+	return call->budget.estimates ? idle_nusd : MAX(idle_nusd, held_nusd(call, candidate));
 }
 
 /* Returns the output to ask for. Only the owner shard knows how many tokens are free, so an exact limit asks for all.
  */
-static uint64_t wanted_tokens(const struct model_call *call, const struct candidate *candidate)
+static uint64_t wanted_tokens(const struct model_call *call, const struct candidate_terms *terms)
 {
-	return tokens_paid_by(call, candidate, call->budget.estimates ? payable_nusd(call, candidate) : INT64_MAX);
-}
+	int64_t nusd = call->budget.estimates ? unspent_nusd(call, terms->candidate) : INT64_MAX;
 
-static bool covers(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
-{
-	return reservation_rest_nusd(call, candidate, tokens) <= spare_nusd(call, candidate);
+	return reservation_decide(terms, nusd, INT64_MAX).tokens;
 }
 
 /* Admits the call with as many of `tokens` as its reservation covers. */
-static enum admission admit_with(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+static enum admission admit_with(struct model_call *call, const struct candidate_terms *terms, uint64_t tokens)
 {
 	if (call->budget.open_ended)
-		output_limit(call, candidate,
-			reservation_covered_tokens(call, candidate, tokens, spare_nusd(call, candidate)));
+		output_limit(call, terms->candidate,
+			rule_most_tokens(&terms->rule, rule_reserved_nusd, tokens, held_nusd(call, terms->candidate)));
 	return ADMITTED;
-}
-
-static enum admission skip(struct model_call *call, const struct candidate *candidate)
-{
-	call_skip(call, candidate, VERDICT_OVER_BUDGET);
-	return ADMISSION_REFUSED;
 }
 
 /*
@@ -366,12 +335,17 @@ static enum admission skip(struct model_call *call, const struct candidate *cand
  * takeover can bring that money back, the 503 is left for the answer that does reach its cap. A budget that is low with
  * or without that money counts as spent.
  */
-static enum admission admit_within_reach(struct model_call *call, const struct candidate *candidate)
+static enum admission admit_within_reach(struct model_call *call, const struct candidate_terms *terms)
 {
-	if (!took_what_is_near(call) || !covers(call, candidate, call->budget.least_tokens))
-		return skip(call, candidate);
-	call->limits.extension.reachable_nusd = INT64_MAX;
-	admit_with(call, candidate, wanted_tokens(call, candidate));
+	struct limit_extension *more = &call->limits.extension;
+
+	call->budget.lacks_rest = true;
+	if (call->budget.run_refused || call->budget.state != RESERVATION_REST || !more->takes_what_is_near ||
+		!more->rights.stays_out_of_reach ||
+		rule_reserved_nusd(&terms->rule, terms->rule.least_tokens) > held_nusd(call, terms->candidate))
+		return skip(call, terms->candidate);
+	more->reachable_nusd = INT64_MAX;
+	admit_with(call, terms, wanted_tokens(call, terms));
 	call->payload.fails_at_cap = true;
 	return ADMITTED;
 }
@@ -385,97 +359,56 @@ static bool waits_for_candidate(const struct model_call *call, const struct cand
 	       (call_money_stage(call) == MONEY_FOR_MODEL || candidate->model == last->model);
 }
 
-/* Whether the reservation for `tokens` takes all of the call's smallest account, or more. */
-static bool has_to_run_alone(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
-{
-	int64_t least = least_nusd(call, candidate);
-
-	return call->budget.estimates && least + reservation_rest_nusd(call, candidate, tokens) >
-						 budget_nearly_all_nusd(least + payable_nusd(call, candidate));
-}
-
-/* Asks for all of the rest or nothing, so that a refusal names the account that is in the way. */
-static enum admission insist(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+/*
+ * Asks for all that the decision names or nothing, so that a refusal names the account that is in the way. What the
+ * unspent money does not pay for gets no leave to run alone.
+ */
+static void ask_for_all(struct model_call *call, const struct candidate_terms *terms, struct rule_decision decision)
 {
 	struct model_limits *limits = &call->limits;
 
-	if (call->budget.estimates && !limits->lone)
-		limits->lone = arena_zalloc(&call->request->arena, sizeof(*limits->lone));
-	call->budget.insisted = true;
-	ask_for_rest(call, candidate, tokens);
-	limits->extension.flexible = limits->extension.granted = false;
-	if (call->budget.estimates && limits->lone) /* without memory, it has to fit */
-		limits->extension.lone = limits->lone;
-	return extend(call);
-}
-
-static bool has_insisted_in_vain(const struct model_call *call)
-{
-	return call->budget.insisted && (call->budget.run_refused || !call->limits.extension.granted);
-}
-
-/*
- * The unspent money may have shrunk since the call was priced, and this call's token limit cannot be lowered. Returns
- * what it then lacks of its price with all of its output, or else 0.
- */
-static int64_t unpaid_nusd(const struct model_call *call, const struct candidate *candidate)
-{
-	const struct call_budget *budget = &call->budget;
-	uint64_t likely_tokens;
-	int64_t beyond_nusd, whole_nusd;
-
-	if (!budget->estimates || budget->open_ended || !payload_wants_text(&call->payload))
-		return 0;
-	likely_tokens = estimate_output_tokens(call, budget->output_tokens);
-	if (likely_tokens == budget->output_tokens) /* it has reserved all of its output */
-		return 0;
-	beyond_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens) -
-		      price_most_nusd(call, candidate, budget->prompt_tokens, likely_tokens);
-	whole_nusd = candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd);
-	if (whole_nusd <= reservation_room(call, candidate).idle_nusd)
-		return 0;
-	return MAX(whole_nusd - call->base.limits.key.ask.nusd, 0);
-}
-
-/* Asks for that without running alone, so that the refusal names the account that cannot pay. */
-static enum admission insist_on_whole(struct model_call *call, const struct candidate *candidate, int64_t nusd)
-{
-	if (!has_insisted_in_vain(call) || call->limits.extension.lone) {
-		call->budget.insisted = true;
-		ask_for_tokens(call, candidate, 0, nusd);
-		if (extend(call) == ADMISSION_PENDING)
-			return ADMISSION_PENDING;
+	if (decision.verdict == RULE_REFUSE) {
+		move_to(call, RESERVATION_UNPAID);
+		ask_for(call, terms->candidate, 0, decision.nusd - held_nusd(call, terms->candidate));
+		return;
 	}
-	return has_insisted_in_vain(call) ? skip(call, candidate) : ADMITTED;
+	move_to(call, RESERVATION_ALL);
+	ask_for_rest(call, terms, decision.tokens);
+	limits->extension.flexible = false;
+	if (call->budget.estimates && !limits->lone) /* without memory, it has to fit */
+		limits->lone = arena_zalloc(&call->request->arena, sizeof(*limits->lone));
+	limits->extension.lone = limits->lone;
 }
 
-/* Decides on a call that has what was left for it. It goes on with the output that the unspent money pays for. */
-static enum admission admit_or_wait(struct model_call *call, const struct candidate *candidate)
+/* Decides on a call that holds what was left for it. */
+static enum admission admit_or_wait(struct model_call *call, const struct candidate_terms *terms)
 {
-	int64_t nusd = payable_nusd(call, candidate), lacking_nusd = unpaid_nusd(call, candidate);
-	uint64_t tokens = tokens_paid_by(call, candidate, nusd);
-	bool waits;
+	const struct candidate *candidate = terms->candidate;
+	const enum reservation_state state = call->budget.state;
+	const struct rule_decision decision =
+		reservation_decide(terms, unspent_nusd(call, candidate), held_nusd(call, candidate));
+	bool waits = decision.verdict != RULE_REFUSE && waits_for_candidate(call, candidate);
 
 	if (is_out_of_reach(call))
-		return admit_within_reach(call, candidate);
-	if (lacking_nusd)
-		return insist_on_whole(call, candidate, lacking_nusd);
-	if (covers(call, candidate, tokens) ||
-		covers(call, candidate, tokens_paid_by(call, candidate, budget_nearly_all_nusd(nusd))))
-		return admit_with(call, candidate, tokens);
-	waits = waits_for_candidate(call, candidate);
-	if (!call->budget.insisted && (!waits || has_to_run_alone(call, candidate, tokens)) &&
-		insist(call, candidate, tokens) == ADMISSION_PENDING)
-		return ADMISSION_PENDING;
-	if (call->budget.insisted && !has_insisted_in_vain(call))
-		return admit_with(call, candidate, tokens);
-	return waits && !is_out_of_reach(call) ? ADMISSION_CROWDED : skip(call, candidate);
+		return admit_within_reach(call, terms);
+	if (decision.verdict == RULE_GO)
+		return admit_with(call, terms, decision.tokens);
+	if (decision.verdict == RULE_REFUSE ? state != RESERVATION_UNPAID
+					    : state == RESERVATION_REST && (decision.verdict == RULE_ALONE || !waits)) {
+		ask_for_all(call, terms, decision);
+		return extend(call) ? admit_or_wait(call, terms) : ADMISSION_PENDING;
+	}
+	if (state != RESERVATION_REST && call->limits.extension.granted)
+		return admit_with(call, terms, decision.tokens);
+	call->budget.lacks_rest = state != RESERVATION_REST;
+	return waits ? ADMISSION_CROWDED : skip(call, candidate);
 }
 
 static enum admission reserve_rest(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
 	struct limit_extension *more = &call->limits.extension;
+	struct candidate_terms terms;
 
 	if (!output_is_priced(call, candidate)) {
 		if (budget->open_ended)
@@ -487,20 +420,21 @@ static enum admission reserve_rest(struct model_call *call, const struct candida
 			output_limit(call, candidate, output_whole_tokens(call, candidate->model));
 		return ADMITTED;
 	}
-	if (budget->widened_for != candidate) {
-		budget->insisted = false;
-		budget->widened_for = candidate;
+	terms = reservation_terms(call, candidate);
+	if (budget->state < RESERVATION_REST) {
+		move_to(call, RESERVATION_REST);
+		budget->lacks_rest = false;
 		more->refusal = (struct budget_refusal){0}; /* it may be another candidate's */
 		more->reachable_nusd = INT64_MAX;
-		if (ask_for_rest(call, candidate, wanted_tokens(call, candidate)) && extend(call) == ADMISSION_PENDING)
+		if (ask_for_rest(call, &terms, wanted_tokens(call, &terms)) && !extend(call))
 			return ADMISSION_PENDING;
 	}
-	return admit_or_wait(call, candidate);
+	return admit_or_wait(call, &terms);
 }
 
 bool budget_refuse_unreachable(struct model_call *call)
 {
-	if (!call->budget.widened_for || !(is_out_of_reach(call) || has_insisted_in_vain(call)))
+	if (!call->budget.lacks_rest || (call->limits.extension.granted && !is_out_of_reach(call)))
 		return false;
 	if (call->budget.run_refused) {
 		call_run_refuse(&call->base, call->base.limits.key.ask.nusd + call->limits.extension.nusd);
@@ -524,12 +458,82 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 	if (call->wait && call->wait->money.skipped_line && call_may_queue_for_money(call))
 		return ADMISSION_CROWDED;
 	admission = reserve_least(call, candidate);
-	if (admission != ADMITTED || !(budget->open_ended || budget->estimates) || call->inputs.replayed)
+	if (admission != ADMITTED || !(budget->open_ended || budget->estimates) || call->inputs.replayed ||
+		(call->attempts.latest && attempt_waits_to_go_on(call->attempts.latest)))
 		return admission;
 	admission = reserve_rest(call, candidate);
 	if (call->base.run && admission == ADMITTED) /* it may hold the output of a candidate that was skipped */
 		call_run_trim(&call->base);
 	return admission;
+}
+
+/* ---- a hedge ---- */
+
+struct hedge_ask {
+	struct rival_money money;
+	const struct candidate *candidate;
+	hedge_start *start;
+};
+
+/* The first attempt's money steps aside. If the hedge does not start after all, it comes back at once. */
+static void take_hedge_money(struct model_call *call)
+{
+	struct hedge_ask *hedge = call->budget.hedge;
+	const struct limit_extension *granted = &call->limits.extension;
+	struct limit_request *held = &hedge->money.held.request;
+
+	*held = call->base.limits.key;
+	held->subject = granted->subject;
+	held->ask.nusd = granted->nusd;
+	held->ask.hosted = price_is_hosted(call, hedge->candidate);
+	held->ask.allowance = granted->allowance;
+	held->ask.allowance_tokens = granted->allowance ? granted->allowance_tokens : 0;
+	call->bill.rival = &hedge->money;
+	booking_swap(call);
+	if (call->budget.open_ended)
+		output_limit(call, hedge->candidate, output_whole_tokens(call, hedge->candidate->model));
+	if (!hedge->start(call, hedge->candidate))
+		booking_take_rival(call);
+}
+
+/* Whether the candidate's whole answer is paid for beside the first attempt's, and no other call is in its way. */
+static bool is_hedge_free(const struct model_call *call, const struct candidate_terms *terms)
+{
+	const struct candidate *candidate = terms->candidate, *first = call->attempts.latest->candidate;
+	const struct budget_room room = reservation_room(call, candidate);
+	int64_t allowed_nusd = reservation_allowed_nusd(call, candidate) + candidate->most_nusd;
+	struct rule_decision decision;
+
+	if (call->base.limits.key.subject->per_request_nusd >= 0)
+		allowed_nusd -= price_worst_nusd(call, first, first->bound_tokens, call->budget.output_tokens);
+	decision = rule_decide(&terms->rule, (struct rule_money){room.idle_nusd, room.left_nusd, allowed_nusd});
+	return decision.verdict == RULE_GO && decision.tokens == terms->rule.whole_tokens &&
+	       candidate->most_nusd <= allowed_nusd && !call->payload.fails_at_cap;
+}
+
+void budget_reserve_hedge(struct model_call *call, const struct candidate *candidate, hedge_start *start)
+{
+	const struct call_budget *budget = &call->budget;
+	struct candidate_terms terms;
+	struct hedge_ask *hedge;
+	int64_t nusd = candidate->most_nusd;
+
+	if (call->base.limits.key.ask.price_count == 0) {
+		start(call, candidate);
+		return;
+	}
+	terms = reservation_terms(call, candidate);
+	hedge = is_hedge_free(call, &terms) ? arena_alloc(&call->request->arena, sizeof(*hedge)) : nullptr;
+	if (!hedge)
+		return;
+	*hedge = (struct hedge_ask){
+		{.held.call = &call->base, .output_tokens = budget->output_tokens}, candidate, start};
+	if (nusd && !hourly_applies(candidate->provider, candidate->model))
+		nusd = rule_reserved_nusd(&terms.rule, terms.rule.whole_tokens);
+	ask_for(call, candidate, budget->prompt_tokens + terms.rule.whole_tokens * budget->answer_count, nusd);
+	budget_ask_anew(call);
+	call->budget.hedge = hedge;
+	extend(call);
 }
 
 /* ---- before the admission, in a cluster ---- */
@@ -580,7 +584,7 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 	budget->prompt_tokens += last->completion_tokens;
 	budget->output_tokens =
 		attempt->whole.limit_tokens ? attempt->whole.limit_tokens : output_model_tokens(candidate->model);
-	budget->asked_for = NULL;
+	budget_ask_anew(call);
 	candidate->most_nusd = add_nusd(attempt->long_answer->cost_nusd,
 		price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens));
 	candidate->unreserved_nusd = 0;
@@ -592,13 +596,6 @@ void budget_price_further(struct model_call *call, struct attempt *attempt)
 	candidate->most_nusd = MAX(candidate->most_nusd, add_nusd(attempt->long_answer->cost_nusd, half_nusd));
 }
 
-enum admission budget_admit_further(struct model_call *call, const struct candidate *candidate)
-{
-	if (call->base.limits.key.ask.price_count == 0)
-		return ADMITTED;
-	return call->budget.extending ? ADMISSION_PENDING : reserve_least(call, candidate);
-}
-
 /* ---- a replay ---- */
 
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens)
@@ -606,14 +603,14 @@ void budget_draw_replayed(struct model_call *call, const struct candidate *candi
 	struct call_budget *budget = &call->budget;
 	int64_t per_request_nusd, nusd;
 
-	if (!budget->open_ended || output_tokens <= budget->output_tokens || !allowance_of(call, candidate))
+	if (!budget->open_ended || output_tokens <= budget->output_tokens || !bill_allowance(call, candidate->model))
 		return; /* also for a receipt that is only priced anew, which has no subject */
 	per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 	nusd = price_most_nusd(call, candidate, budget->prompt_tokens, output_tokens) -
 	       price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens);
 	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
 		return;
-	ask_for_tokens(call, candidate, output_tokens - budget->output_tokens, nusd);
-	if (extend(call) == ADMITTED)
+	ask_for(call, candidate, output_tokens - budget->output_tokens, nusd);
+	if (extend(call) && call->limits.extension.granted)
 		budget->output_tokens = output_tokens;
 }

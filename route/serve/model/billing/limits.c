@@ -122,6 +122,7 @@ static bool is_within_rule(const struct limit_request *key, int64_t nusd)
 void model_settle(struct call *base, struct limit_use *use)
 {
 	struct model_call *call = model_call_of(base);
+	const struct usage *earlier = &call->bill.earlier.usage;
 	struct call_limits *limits = &base->limits;
 
 	unaccounted_end_stream(call);
@@ -129,12 +130,15 @@ void model_settle(struct call *base, struct limit_use *use)
 		doubt_guessed_cache(call, use);
 	if (call->bill.unpriced.model)
 		service_tier_warn(call);
-	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
+	use->hosted = limits->key.ask.hosted;
 	limits->overrun_expected =
 		limits->key.admitted && use->nusd > limits->key.ask.nusd &&
 		(call->budget.unbounded || (call->budget.estimates && is_within_rule(&limits->key, use->nusd)));
 	learn_output(call, &limits->key);
 	if (limits->address)
 		learn_output(call, limits->address);
-	limits_settle_credential(call, use);
+	limits_settle_credential(
+		call, &(struct limit_use){.tokens = use->tokens - earlier->prompt_tokens - earlier->completion_tokens,
+			      .cached_tokens = use->cached_tokens - earlier->cached_tokens,
+			      .undone = use->undone});
 }

@@ -106,7 +106,7 @@ bool output_is_priced(const struct model_call *call, const struct candidate *can
 	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
 }
 
-static int64_t price_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+int64_t output_price_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
 {
 	int64_t nusd = price_most_nusd(call, candidate, call->budget.prompt_tokens, tokens * call->budget.answer_count);
 
@@ -115,41 +115,6 @@ static int64_t price_nusd(const struct model_call *call, const struct candidate 
 	if (tokens >= known_end_tokens(call, candidate->model)) /* the request keeps its own limit */
 		tokens = call->payload.counts.output_tokens;
 	return MIN(nusd + side_extra_nusd(call, tokens), BUDGET_REQUEST_MAX_NUSD);
-}
-
-int64_t output_extra_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
-{
-	return price_nusd(call, candidate, tokens) - price_nusd(call, candidate, call->budget.least_tokens);
-}
-
-uint64_t output_most_tokens(const struct model_call *call, const struct candidate *candidate, output_price *price,
-	uint64_t most_tokens, int64_t nusd)
-{
-	uint64_t paid = call->budget.least_tokens, too_many = most_tokens;
-
-	if (price(call, candidate, too_many) <= nusd)
-		return too_many;
-	while (paid + 1 < too_many) {
-		uint64_t middle = paid + (too_many - paid) / 2;
-
-		if (price(call, candidate, middle) <= nusd)
-			paid = middle;
-		else
-			too_many = middle;
-	}
-	return paid;
-}
-
-uint64_t output_paid_tokens(const struct model_call *call, const struct candidate *candidate, int64_t spare_nusd)
-{
-	int64_t nusd;
-
-	if (!call->budget.open_ended)
-		return call->budget.least_tokens;
-	nusd = add_nusd(price_nusd(call, candidate, call->budget.least_tokens), MAX(spare_nusd, 0));
-	/* A price at the ceiling may stand for any higher one. */
-	return output_most_tokens(call, candidate, price_nusd, output_whole_tokens(call, candidate->model),
-		MIN(nusd, BUDGET_REQUEST_MAX_NUSD - 1));
 }
 
 /* ---- the cap ---- */

@@ -18,23 +18,14 @@ void output_bound(struct model_call *call);
 /* Whether a budget or a balance pays for the candidate by the token. */
 bool output_is_priced(const struct model_call *call, const struct candidate *candidate);
 
-/* Returns what an output of `tokens` costs beyond the least output. */
-int64_t output_extra_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens);
+/* Returns the price of the call's prompt with an output of `tokens`. */
+int64_t output_price_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens);
 
 /* Returns the longest output that the model is taken to have. */
 uint64_t output_model_tokens(const struct model_settings *model);
 
 /* Returns the longest output that the request and the model allow. */
 uint64_t output_whole_tokens(const struct model_call *call, const struct model_settings *model);
-
-typedef int64_t output_price(const struct model_call *call, const struct candidate *candidate, uint64_t tokens);
-
-/* Returns the most tokens up to `most_tokens` whose price is at most `nusd`, and never less than the least output. */
-uint64_t output_most_tokens(const struct model_call *call, const struct candidate *candidate, output_price *price,
-	uint64_t most_tokens, int64_t nusd);
-
-/* Returns how many output tokens are paid for if the call has `spare_nusd` beyond the price of its least output. */
-uint64_t output_paid_tokens(const struct model_call *call, const struct candidate *candidate, int64_t spare_nusd);
 
 /* Caps each answer of the next attempt at `tokens`, unless it could not be longer anyway. */
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens);

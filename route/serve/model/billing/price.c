@@ -364,10 +364,7 @@ static enum call_step list_prices(struct model_call *call)
 	for (unsigned i = 0; i < plan->candidate_count; i++)
 		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
 			.hosted = price_is_hosted(call, &plan->candidates[i]),
-			/* Free tokens cover a share of the whole cost, which would include other models'. */
-			.allowance = call->body.side.nusd || call->body.side.growing
-					     ? NULL
-					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
+			.allowance = price_allowance(call, &plan->candidates[i]),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens,
 			.subject = call->budget.bounded ? plan->candidates[i].subject : NULL};
 	call->base.limits.advice =

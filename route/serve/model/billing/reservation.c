@@ -2,6 +2,7 @@
 
 #include "route/metering/money/hourly.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/estimate.h"
 #include "route/serve/model/billing/output.h"
 
 #include <sys/param.h>
@@ -16,6 +17,7 @@ struct budget_room reservation_room(const struct model_call *call, const struct 
 	if (!call_run_has_budget(&call->base))
 		return room;
 	run = call_run_room(&call->base);
+	run.idle_nusd -= call->base.booked.nusd + call->base.booked.unaccounted_nusd; /* it books at the call's end */
 	return (struct budget_room){.left_nusd = MIN(room.left_nusd, run.left_nusd),
 		.idle_nusd = MIN(room.idle_nusd, run.idle_nusd),
 		.unspent_nusd = MIN(room.unspent_nusd, run.unspent_nusd),
@@ -32,39 +34,90 @@ int64_t reservation_half_nusd(const struct model_call *call, const struct candid
 		subject->reserve_output_tokens ? price_worst_nusd(call, candidate, prompt_tokens, 0) : 0);
 }
 
-int64_t reservation_rest_nusd(const struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+/* ---- the terms ---- */
+
+/* Returns the price with all of an output whose limit cannot be lowered. The least price has only its likely part. */
+static int64_t fixed_limit_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct call_budget *budget = &call->budget;
-	uint64_t likely_tokens = MIN(tokens, estimated_output_tokens(call->base.limits.key.subject));
-	int64_t likely_nusd = 0, half_nusd;
+	uint64_t likely_tokens = estimate_output_tokens(call, budget->output_tokens);
+	int64_t beyond_nusd;
 
-	if (!budget->estimates)
-		return budget->open_ended ? output_extra_nusd(call, candidate, tokens) : 0;
-	if (!candidate->most_nusd)
-		return 0;
-	if (budget->open_ended && likely_tokens > budget->least_tokens)
-		likely_nusd = output_extra_nusd(call, candidate, likely_tokens);
-	half_nusd = reservation_half_nusd(call, candidate, candidate->bound_tokens,
-		budget->open_ended ? tokens * budget->answer_count : budget->output_tokens);
-	return MAX(likely_nusd, half_nusd - candidate->most_nusd);
+	if (likely_tokens == budget->output_tokens || !payload_wants_text(&call->payload))
+		return candidate->most_nusd;
+	beyond_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens) -
+		      price_most_nusd(call, candidate, budget->prompt_tokens, likely_tokens);
+	return candidate->most_nusd + MIN(beyond_nusd, candidate->unreserved_nusd);
 }
 
-uint64_t reservation_covered_tokens(
-	const struct model_call *call, const struct candidate *candidate, uint64_t most_tokens, int64_t rest_nusd)
+static int64_t cost_nusd(const struct rule_terms *rule, uint64_t tokens)
 {
-	return output_most_tokens(call, candidate, reservation_rest_nusd, most_tokens, rest_nusd);
+	const struct candidate_terms *terms = (const struct candidate_terms *)rule;
+	int64_t nusd = terms->candidate->most_nusd, output_nusd;
+
+	if (!terms->call->budget.open_ended)
+		return tokens < rule->whole_tokens ? nusd : fixed_limit_nusd(terms->call, terms->candidate);
+	if (tokens <= rule->least_tokens)
+		return nusd;
+	output_nusd = output_price_nusd(terms->call, terms->candidate, tokens);
+	/* A price at the ceiling may stand for any higher one, so no money pays it. */
+	return nusd + output_nusd - (output_nusd < BUDGET_REQUEST_MAX_NUSD ? terms->least_output_nusd : -1);
+}
+
+static int64_t half_nusd(const struct rule_terms *rule, uint64_t tokens)
+{
+	const struct candidate_terms *terms = (const struct candidate_terms *)rule;
+	const struct call_budget *budget = &terms->call->budget;
+
+	if (!terms->candidate->most_nusd)
+		return 0;
+	return reservation_half_nusd(terms->call, terms->candidate, terms->candidate->bound_tokens,
+		budget->open_ended ? tokens * budget->answer_count : budget->output_tokens);
+}
+
+struct candidate_terms reservation_terms(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct call_budget *budget = &call->budget;
+
+	return (struct candidate_terms){
+		.rule = {.least_tokens = budget->least_tokens,
+			.likely_tokens = estimated_output_tokens(call->base.limits.key.subject),
+			.whole_tokens =
+				budget->open_ended ? output_whole_tokens(call, candidate->model) : budget->least_tokens,
+			.is_exact = !budget->estimates,
+			.cost_nusd = cost_nusd,
+			.half_nusd = half_nusd},
+		.call = call,
+		.candidate = candidate,
+		.least_output_nusd = budget->open_ended ? output_price_nusd(call, candidate, budget->least_tokens) : 0};
+}
+
+int64_t reservation_allowed_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
+
+	if (per_request_nusd < 0)
+		return BUDGET_REQUEST_MAX_NUSD;
+	return per_request_nusd - call->bill.earlier.cost.total_nusd - candidate->most_nusd -
+	       candidate->unreserved_nusd;
+}
+
+struct rule_decision reservation_decide(const struct candidate_terms *terms, int64_t unspent_nusd, int64_t free_nusd)
+{
+	int64_t allowed_nusd = terms->candidate->most_nusd + reservation_allowed_nusd(terms->call, terms->candidate);
+
+	return rule_decide(&terms->rule, (struct rule_money){unspent_nusd, free_nusd, allowed_nusd});
 }
 
 int64_t reservation_nusd(const struct model_call *call, const struct candidate *candidate, int64_t idle_nusd)
 {
-	uint64_t tokens;
+	const struct candidate_terms terms = reservation_terms(call, candidate);
 
-	if (!output_is_priced(call, candidate))
-		return candidate->most_nusd;
-	tokens = output_paid_tokens(
-		call, candidate, MIN(idle_nusd - candidate->most_nusd, budget_allowed_nusd(call, candidate)));
-	return candidate->most_nusd + reservation_rest_nusd(call, candidate, tokens);
+	return output_is_priced(call, candidate) ? reservation_decide(&terms, idle_nusd, INT64_MAX).nusd
+						 : candidate->most_nusd;
 }
+
+/* ---- beside the rule ---- */
 
 uint32_t reservation_fitting_tokens(const struct model_call *call, const struct candidate *candidate, int64_t left_nusd)
 {
@@ -87,13 +140,12 @@ uint32_t reservation_fitting_tokens(const struct model_call *call, const struct 
 /* Returns the candidate's price with a likely answer in place of the shortest. */
 static int64_t likely_price_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	uint64_t tokens = MIN(
-		output_whole_tokens(call, candidate->model), estimated_output_tokens(call->base.limits.key.subject));
+	const struct candidate_terms terms = reservation_terms(call, candidate);
+	int64_t nusd = cost_nusd(&terms.rule, MIN(terms.rule.whole_tokens, terms.rule.likely_tokens));
 
-	if (!candidate->most_nusd || tokens <= call->budget.least_tokens ||
-		hourly_applies(candidate->provider, candidate->model))
+	if (!candidate->most_nusd || hourly_applies(candidate->provider, candidate->model))
 		return candidate->most_nusd;
-	return MIN(add_nusd(candidate->most_nusd, output_extra_nusd(call, candidate, tokens)), BUDGET_REQUEST_MAX_NUSD);
+	return MIN(nusd, BUDGET_REQUEST_MAX_NUSD);
 }
 
 /* A fallback has more money only if a budget by model is what the candidate lacks. */
@@ -131,21 +183,21 @@ int64_t reservation_ample_nusd(struct model_call *call, const struct candidate *
 	enum { TINY_PARTS = 1024 };
 	const struct limit_subject *subject = call->base.limits.key.subject;
 	struct call_budget *budget = &call->budget;
-	int64_t rest_nusd, left_nusd;
-	uint64_t tokens;
+	struct candidate_terms terms;
+	int64_t nusd, left_nusd;
 
 	if ((!budget->open_ended && (!budget->estimates || call->inputs.replayed)) || subject->reserve_output_tokens ||
 		call->request->settings->cluster.enabled || candidate->model->hosted ||
 		call_run_has_budget(&call->base) || !output_is_priced(call, candidate))
 		return 0;
-	tokens = budget->open_ended ? output_whole_tokens(call, candidate->model) : budget->least_tokens;
+	terms = reservation_terms(call, candidate);
 	if (subject->per_request_nusd >= 0 &&
-		output_paid_tokens(call, candidate, budget_allowed_nusd(call, candidate)) < tokens)
+		reservation_decide(&terms, INT64_MAX, INT64_MAX).tokens < terms.rule.whole_tokens)
 		return 0;
-	rest_nusd = reservation_rest_nusd(call, candidate, tokens);
+	nusd = rule_reserved_nusd(&terms.rule, terms.rule.whole_tokens);
 	left_nusd = budget_room_of(subject->budgets, subject->budget_count, call_moment(&call->base)).left_nusd;
-	if (candidate->most_nusd + rest_nusd > MIN(left_nusd / TINY_PARTS, BUDGET_REQUEST_MAX_NUSD / 4))
+	if (nusd > MIN(left_nusd / TINY_PARTS, BUDGET_REQUEST_MAX_NUSD / 4))
 		return 0;
 	budget->ample_for = candidate->deployment;
-	return rest_nusd;
+	return nusd - candidate->most_nusd;
 }

@@ -122,8 +122,7 @@ void sent_prompt_reprice(struct model_call *call, const struct attempt *attempt)
 	budget->growth.nusd = nusd;
 	budget->growth.of = candidate;
 	budget->growth.refusal = NULL;
-	budget->asked_for = budget->widened_for = NULL;
-	budget->ample_for = NULL;
+	budget_ask_anew(call);
 	keep_grown_size(call, candidate);
 }
 

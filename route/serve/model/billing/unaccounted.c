@@ -74,7 +74,7 @@ void unaccounted_keep(struct model_call *call, const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	const struct charge *earlier = &call->bill.earlier;
 	struct charge *charge = &call->base.charge;
-	int64_t nusd = call->base.limits.key.ask.nusd - charge->cost.total_nusd - earlier->unaccounted_nusd;
+	int64_t nusd = call->base.limits.key.ask.nusd - (charge->cost.total_nusd - earlier->cost.total_nusd);
 
 	if (call->budget.estimates || !candidate->most_nusd || !attempt->usage.estimated ||
 		attempt->usage.cost == USAGE_COST_REPORTED || hourly_applies(candidate->provider, candidate->model))
@@ -91,21 +91,17 @@ void unaccounted_begin_stream(struct model_call *call, const struct attempt *att
 	const struct limit_request *key = &call->base.limits.key;
 	const struct candidate *candidate = attempt->candidate;
 	const struct call_budget *budget = &call->budget;
-	bool hosted;
-	int64_t reserved_nusd, whole_nusd, at_once_nusd, in_a_second_nusd;
+	int64_t whole_nusd, at_once_nusd, in_a_second_nusd;
 
 	unaccounted_end_stream(call);
 	if (!key->admitted || !key->ask.price_count || !candidate->most_nusd || !costs_by_time(call, attempt) ||
 		key->ask.allowance || hourly_applies(candidate->provider, candidate->model))
 		return;
-	hosted = price_is_hosted(call, candidate);
-	reserved_nusd =
-		(hosted ? limit_ask_balance_nusd(&key->ask) : key->ask.nusd) - call->bill.earlier.cost.total_nusd;
 	whole_nusd = price_most_nusd(call, candidate, budget->prompt_tokens, budget->output_tokens);
 	at_once_nusd = most_within_nusd(call, candidate, STOPPING_MS);
 	in_a_second_nusd = most_within_nusd(call, candidate, STOPPING_MS + MS_PER_S);
-	budget_begin_stream(&call->bill.stream, key->subject->budgets, key->subject->budget_count + hosted,
-		&(struct stream_growth){.nusd = MIN(whole_nusd, reserved_nusd) - at_once_nusd,
+	budget_begin_stream(&call->bill.stream, key->subject->budgets, key->subject->budget_count + key->ask.hosted,
+		&(struct stream_growth){.nusd = MIN(whole_nusd, key->ask.nusd) - at_once_nusd,
 			.nusd_per_ms = howmany(in_a_second_nusd - at_once_nusd, MS_PER_S),
 			.from_ms = attempt->started_ns / NS_PER_MS});
 }

@@ -26,11 +26,12 @@
 static void cap_estimate(
 	const struct model_call *call, const struct attempt *attempt, struct cost *cost, struct cost_items *items)
 {
-	int64_t most_nusd = call->base.limits.key.ask.nusd + attempt->candidate->unreserved_nusd;
+	int64_t most_nusd = call->bill.earlier.cost.total_nusd + call->base.limits.key.ask.nusd +
+			    attempt->candidate->unreserved_nusd;
 	bool delivered = attempt->committed && !(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large);
 
 	if (attempt->usage.estimated && !delivered && attempt->candidate->most_nusd && worst_case_matters(call))
-		*cost = hourly_cap(*cost, MAX(most_nusd, call->bill.earlier.cost.total_nusd), items);
+		*cost = hourly_cap(*cost, most_nusd, items);
 }
 
 /* Prefers the provider's earlier count to an estimate. A file that has come since is bounded only by the window. */
@@ -86,43 +87,6 @@ void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
 	bill_keep_charge(call);
 }
 
-static bool is_only_presumed(const struct attempt *attempt)
-{
-	const struct usage *usage = &attempt->usage;
-
-	if (!attempt_may_be_billed(attempt) || attempt->failure.too_large || attempt->notes.items)
-		return false;
-	/* A stream's first event may count the prompt, which is no bill yet. */
-	return !usage->present ||
-	       (attempt->payload->stream && !usage->completion_tokens && attempt->failure.kind != FAILURE_BAD_ANSWER);
-}
-
-/*
- * Whether charging the failed attempt would rule out a later candidate. A receipt has one payer, and its free tokens
- * are of one model: budget.c.
- */
-static bool charge_bars_fallback(const struct model_call *call, const struct candidate *failed)
-{
-	const struct allowance *allowance = bill_allowance(call, failed->model);
-
-	if (call->body.usage_wait || !call->base.limits.key.ask.price_count || !call_next_candidate(call))
-		return false;
-	for (unsigned i = call->attempts.next_candidate; i < call->plan.candidate_count; i++) {
-		const struct candidate *next = &call->plan.candidates[i];
-
-		if (price_is_hosted(call, next) != price_is_hosted(call, failed) || bounds_differ(call, next) ||
-			(allowance && !bill_allowance(call, next->model)))
-			return true;
-	}
-	return false;
-}
-
-bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt)
-{
-	return attempt_failure_is_billed(attempt) &&
-	       !(is_only_presumed(attempt) && charge_bars_fallback(call, attempt->candidate));
-}
-
 void unfinished_leave_uncharged(struct model_call *call, const struct attempt *attempt)
 {
 	if (!attempt_may_be_billed(attempt) && !attempt_was_hung_up_on(attempt))
@@ -174,14 +138,22 @@ static void charge_so_far(
 	attempt->whole.ended_ns = ended_ns;
 }
 
+static bool has_ended(const struct attempt *attempt)
+{
+	return attempt->state == ATTEMPT_FAILED || attempt->state == ATTEMPT_CANCELLED;
+}
+
 static void keep_interim(struct model_call *call, struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	struct receipt receipt;
-	struct charge charge;
+	struct charge charge = call->base.charge;
 
 	call_begin_interim(&call->base, &receipt);
-	charge_so_far(call, attempt, &charge, &receipt);
+	if (has_ended(attempt))
+		receipt.items = call->base.receipt.items;
+	else
+		charge_so_far(call, attempt, &charge, &receipt);
 	receipt.stream = call->payload.stream;
 	receipt.requested_model = call->model_name;
 	receipt.provider = slice_of_string(candidate->provider->name);
@@ -236,9 +208,15 @@ void unfinished_note_output(struct model_call *call, struct attempt *attempt)
 		keep_interim(call, attempt);
 }
 
-void unfinished_note_pause(struct model_call *call)
+void unfinished_note_now(struct model_call *call)
 {
-	if (!call->bill.earlier.cost.total_nusd)
+	struct attempt *attempt = call->attempts.latest;
+
+	if (call->inputs.replayed || api_traits[call->payload.api].counts)
+		return;
+	if (attempt && (!has_ended(attempt) || call->bill.earlier.cost.total_nusd))
+		keep_interim(call, attempt);
+	else
 		call_drop_interim(&call->base);
 }
 

@@ -15,19 +15,17 @@
 void unfinished_charge(struct model_call *call, struct attempt *attempt);
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt);
 
-/* Whether an attempt that failed before any content is charged. A presumed bill is dropped if it bars a fallback. */
-bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt);
-
 /* Marks the cost as incomplete for a failed attempt that is not charged, unless it was not sent or got an error. */
 void unfinished_leave_uncharged(struct model_call *call, const struct attempt *attempt);
 
 /*
  * These keep the estimate that the call is charged if the process dies (route/serve/call/interim.h): before an attempt
- * starts, when its output has reached call->bill.interim_bytes, and when no attempt runs. Time adds to it too.
+ * starts, when its output has reached call->bill.interim_bytes, and when an attempt has ended or was booked. Time adds
+ * to it too.
  */
 void unfinished_note_start(struct model_call *call, struct attempt *attempt);
 void unfinished_note_output(struct model_call *call, struct attempt *attempt);
-void unfinished_note_pause(struct model_call *call);
+void unfinished_note_now(struct model_call *call);
 
 /*
  * Lets the running attempt go on after the client has left, if its usage is worth waiting for. Returns true if so; the

@@ -11,6 +11,7 @@
 #include "route/metering/limits/accounts.h"
 #include "route/serve/call/revocation.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/reservation.h"
 #include "route/serve/model/routing/capacity.h"
 #include "route/serve/attempt/timeouts.h"
@@ -193,7 +194,7 @@ static void end_money_pause(struct timer *timer)
 	if (request_postpones(call->request, timer))
 		return;
 	call->base.receipt.queued_ns += call->wait->money_pause_ns;
-	call->budget.asked_for = call->budget.widened_for = NULL;
+	budget_ask_anew(call);
 	if (has_paused_enough(call))
 		call->wait->money.stage = MONEY_NOT_AT_ALL;
 	revocation_check(&call->base);
@@ -202,15 +203,14 @@ static void end_money_pause(struct timer *timer)
 
 /*
  * Waits a moment outside the queue, and asks again. Calls that kept their money meanwhile would wait for each other, so
- * one whose attempts have failed for free gives it back.
+ * one whose attempts have failed gives it back.
  */
 static enum call_step pause_for_money(struct model_call *call, const struct candidate *candidate)
 {
-	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	struct call_wait *wait = call->wait;
 
-	if (call->attempts.failure && reserved->nusd && !reserved->allowance && !call->bill.earlier.cost.total_nusd)
-		bounds_move(call, candidate); /* without memory, it keeps the money */
+	if (call->attempts.failure && call->base.limits.key.ask.nusd)
+		booking_move(call, candidate); /* without memory, it keeps the money */
 	wait->call = call;
 	wait->money_pause_ns = money_draw_pause_ns(&call->base, MONEY_PAUSE_NS);
 	timer_init(&wait->money_pause, end_money_pause);
@@ -350,13 +350,13 @@ enum call_step money_wait_for_rest(struct model_call *call, const struct candida
 	/* It waits for an earlier candidate. This one has asked for nothing, and may have no budget at all. */
 	if (call->wait->money.skipped_line && call_may_queue_for_money(call))
 		return capacity_note_money(call, call->wait->money.skipped_line, NEED_ROOM);
-	if (!line || (call->budget.insisted && call->budget.run_refused))
+	if (!line || (call->budget.state > RESERVATION_REST && call->budget.run_refused))
 		line = call->budget.run_refused ? line_of_run(call) : line_of_tightest(call, &room);
 	note_wait(call, candidate, line, call->base.limits.key.ask.nusd); /* it has taken what was left */
 	if (!line || !call_may_queue_for_money(call))
 		return pause_for_money(call, candidate);
 	return wait_for_room(
-		call, candidate, line, call->budget.widened_for == candidate ? extension->reachable_nusd : INT64_MAX);
+		call, candidate, line, call->budget.state >= RESERVATION_REST ? extension->reachable_nusd : INT64_MAX);
 }
 
 static void count_refusal(const struct call *call)

@@ -5,6 +5,7 @@
 #include "route/serve/attempt/attempt.h"
 #include "route/routing/auto/score.h"
 #include "route/serve/call/shared.h"
+#include "route/serve/model/state/budget.h"
 #include "route/serve/model/state/shard.h"
 #include "route/content/stored/recording.h"
 #include "route/metering/money/budget_bound.h"
@@ -86,46 +87,6 @@ struct call_prompt_cache {
 	bool keeps_model;                   /* `auto` is to keep the conversation at one model */
 };
 
-/* A bound on the prompt that rests on a provider's count: prompt_count.h. */
-struct counted_bound {
-	uint64_t reader, tokens; /* 0: there is none */
-	uint64_t bytes;          /* of the text that may be sent for them: sent_prompt.h */
-	uint64_t likely_tokens;  /* the count itself, and an estimate of what it does not cover */
-};
-
-/* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
-struct call_budget {
-	uint64_t prompt_tokens, output_tokens; /* upper bounds, unless estimated; output is summed over all answers */
-	uint64_t uncounted_tokens;             /* what `prompt_tokens` would be without `counted` */
-	struct counted_bound counted;
-	uint64_t predicted_tokens;    /* per answer; rejected predictions are billed as output */
-	uint64_t least_tokens;        /* per answer; the call is admitted for this many */
-	uint64_t output_cap_tokens;   /* to be sent as the limit of an answer; 0: none */
-	uint64_t sure_cap_tokens;     /* a lower one, if the provider may refuse that; else 0 */
-	uint64_t endpoint_cap_tokens; /* the cap that the endpoint set */
-	int64_t drawn_nusd;           /* the price of reserved output beyond the least, where tokens may be free */
-	uint32_t answer_count;
-	uint32_t price_extras; /* enum price_extra */
-	struct way way;        /* that is reserved for: service_tier.h */
-	bool estimates;        /* no exact limit pays, so it does not reserve its worst case: reservation.h */
-	bool insisted;         /* it has asked for all of widened_for's reservation or nothing */
-	bool open_ended;       /* the answer may be longer than the least */
-	bool bounded;          /* a bound by model covers some candidate: bounds.c */
-	bool unbounded;        /* the cost has no bound, so call->body.side.nusd has a reserve for it */
-	bool refused_all;      /* no planned candidate has a price that is allowed */
-	bool extending;        /* the owner shard's reply is awaited */
-	bool run_refused;      /* the last extension, so no budget was asked */
-	const struct candidate *asked_for;           /* the last one to ask for more money; none asks twice */
-	const struct candidate *widened_for;         /* the last one to ask for more than its least price */
-	const struct deployment_settings *ample_for; /* it was admitted with the whole reservation for this one */
-	struct {
-		const struct candidate *of; /* NULL: no body was larger than its reservation */
-		uint64_t tokens;            /* 0 once a free allowance has been asked for them */
-		int64_t nusd;
-		const struct api_error *refusal; /* NULL: the money for it was not refused */
-	} growth;                                /* the latest: sent_prompt.h */
-};
-
 /* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
 struct model_limits {
 	uint64_t prompt_tokens, output_tokens;
@@ -176,7 +137,8 @@ struct client_stream {
 
 /* The parts of the call's charge: bill.c. */
 struct call_bill {
-	struct charge earlier;       /* for attempts that lost a hedge or were continued */
+	struct charge earlier;       /* of the attempts that were booked for themselves */
+	struct rival_money *rival;   /* NULL: no hedge runs under a budget. booking.h */
 	uint64_t interim_bytes;      /* of output, at which its interim receipt is written anew: unfinished.h */
 	struct timer interim_timer;  /* does that for output that is not seen */
 	struct budget_stream stream; /* what a crash need not hold: unaccounted.h */

@@ -36,12 +36,10 @@ static inline bool call_may_use(const struct model_call *call, const struct mode
 		request->key, model);
 }
 
-/* A budget or a balance reserves one attempt at a time, and a conversation keeps one provider's answer. */
+/* Whether it may be hedged or continued. A conversation keeps one provider's answer. */
 static inline bool call_may_pay_twice(const struct model_call *call)
 {
-	bool reserves_money = call->base.limits.key.ask.price_count > 0;
-
-	return payload_is_chat(&call->payload) && !call->payload.conversation && !reserves_money;
+	return payload_is_chat(&call->payload) && !call->payload.conversation;
 }
 
 static inline int call_attempts_left(const struct model_call *call)

@@ -212,7 +212,7 @@ const cut = {
     }
   },
 
-  async "a timeout holds nothing of its payer when a fallback of another serves"(world) {
+  async "a timeout stays unaccounted at its own payer when a fallback of another serves"(world) {
     await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" });
     for (const model of ["hasty-own", "hasty-hosted"]) {
       const account = await openAccount(world, 1);
@@ -224,7 +224,7 @@ const cut = {
       const { receipts } = await judge(world, account);
       assert.equal(receipts[0].status, 200);
       const balance = (await world.ask("/v1/balance", undefined, { ...account.options, method: "GET" })).json;
-      assert.equal(balance.unaccounted_usd ?? 0, 0, model);
+      assert.equal(balance.unaccounted_usd > 0, model === "hasty-hosted", model);
     }
   },
 

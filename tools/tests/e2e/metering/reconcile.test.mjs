@@ -109,15 +109,15 @@ const tests = {
     ]);
   },
 
-  async "a fallback counts where it was served, and both sides name one whose first attempt was billed"(world) {
+  async "a fallback counts where it was served, and a billed failure where it failed"(world) {
     await world.goTo("2031-04-02");
     for (const model of ["smart", "down", "unreachable"]) await world.call(model);
     for (const kind of ["openai", "anthropic"]) await agrees(world, kind, "2031-04-02");
     await world.call("garbled");
-    for (const kind of ["openai", "anthropic"]) {
-      const { json } = await compare(world, range(kind, "2031-04-02"));
-      assert.match(json.notes.join("\n"), /attempts at this account and at another.*: 1, with 0\.\d+ USD/, kind);
-    }
+    const served = (await compare(world, range("anthropic", "2031-04-02"))).json;
+    assert.equal(served.receipts_usd, served.provider_usd);
+    const { json } = await compare(world, range("openai", "2031-04-02"));
+    assert.match(json.notes.join("\n"), /whose tokens are estimated.*: 1, with 0\.\d+ USD/);
   },
 
   async "traffic past the gateway is named by day and model, and a project leaves it out"(world) {

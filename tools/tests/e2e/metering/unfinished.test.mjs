@@ -309,14 +309,14 @@ const leaving = {
     }
   },
 
-  "a timeout does not bar a fallback that has another payer": async (world) => {
+  "a timeout is charged beside a fallback that has another payer": async (world) => {
     assert.ok(
       (await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 1, reference: "second" })).status < 300,
     );
     for (const model of ["hasty-own", "hasty-hosted"]) {
       await world.answer((_, response) => (world.calls.length === 1 ? response : [200, completion("Hello")]));
       const { status, receipt } = await ask(world, CHAT, { model, ...TEXT_APIS[CHAT] }, keyOf("rich"));
-      assert.deepEqual([model, status, receipt.usd], [model, 200, 0.00108]);
+      assert.deepEqual([model, status, receipt.usd], [model, 200, 0.002086]);
     }
   },
 
