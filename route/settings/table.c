@@ -171,7 +171,8 @@ static const struct schema_field http_fields[] = {
 			   "all."},
 	ROW_BOOL("litellm_user_headers", struct settings, http.litellm_user_headers, "false",
 		"Where `users.from_body` is on, `x-litellm-customer-id` or `x-litellm-end-user-id` names the end user before "
-		"the body does. As at LiteLLM, `users.required` then applies only to a POST, and not to MCP."),
+		"the body does. As at LiteLLM, `users.required` then applies only to a POST, and not to MCP, "
+		"and no provider gets a chat's `metadata` without `store`."),
 	{.name = "limits_per_ip",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct settings, http.limits_per_ip),

@@ -200,6 +200,7 @@ struct chat_target {
 	bool old_version;           /* of the API: it knows no effort or cache fields */
 	bool without_stream_options; /* the provider refuses them */
 	bool streams_arguments;      /* Converse is asked for a tool's arguments as Claude writes them */
+	bool withholds_metadata;     /* without `store`, whatever the provider's rules say */
 	bool takes_spare_search;     /* see CHAT_SPARE_SEARCH */
 	bool without_call_ids; /* a result answers the call at its position */
 	bool needs_media_types; /* also of what a URL names */

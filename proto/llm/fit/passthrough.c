@@ -351,7 +351,7 @@ static struct slice map_chat_metadata(struct passthrough *passthrough, json_ref 
 {
 	const struct json_parser *p = passthrough->p;
 
-	if (!passthrough->fit->rules->needs_store_for_metadata ||
+	if (!(passthrough->fit->rules->needs_store_for_metadata || passthrough->fit->target->withholds_metadata) ||
 		json_is(p, json_member(p, 0, SLICE("store")), JSON_TRUE))
 		return FIT_SAME;
 	return fit_map_drop(passthrough, metadata);

@@ -64,6 +64,7 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
 	target.without_stream_options = attempt->left_out & OPTION_STREAM_OPTIONS;
+	target.withholds_metadata = attempt->request->settings->http.litellm_user_headers;
 	if (attempt->left_out & OPTION_SEALED_REASONING) /* only a model that does not reason refuses it */
 		target.reasoning = false;
 	if (attempt->left_out & OPTION_EFFORT)

@@ -215,6 +215,14 @@ const tests = {
     );
   },
 
+  async "with a LiteLLM file, a server of any kind gets a chat's metadata only with store"(user, { seen }) {
+    await serveLitellm(user, "");
+    for (const store of [undefined, true]) {
+      await caller(user, MASTER_KEY)(chat("m", { metadata: { a: "b" }, store }));
+      assert.deepEqual(JSON.parse(seen.at(-1)).metadata, store && { a: "b" });
+    }
+  },
+
   async "the body names the end user only where the workspace says so"(user) {
     assert.equal((await (await serveOwn(user, "users: { header: X-User }"))(chat("m", { user: "u" }))).user, undefined);
   },
