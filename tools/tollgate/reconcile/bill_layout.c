@@ -38,7 +38,7 @@ bool bill_check_utf8(const struct arguments *arguments, unsigned line, struct sl
 
 static bool names_usd(struct slice name)
 {
-	return cell_has_word(name, WORDS("usd", "costusd"));
+	return cell_has_word(name, WORDS("usd", "costusd", "costinusd"));
 }
 
 static bool names_time(struct slice name)
@@ -102,6 +102,15 @@ struct finding {
 	bool has_date[SHEET_COLUMNS_MAX]; /* in the first row of data, and not as a number */
 };
 
+/* A database may export all names in one case, which hides their words. */
+static bool names_billed(struct slice name)
+{
+	for (size_t known = 0; known < countof(billed_columns); known++)
+		if (cell_is_words(name, WORDS(billed_columns[known].name)))
+			return true;
+	return false;
+}
+
 static bool is_given(const struct finding *f, const char *option, struct slice name)
 {
 	return slice_equal_nocase(name, slice_trim(slice_of_string(argument(f->arguments, option))));
@@ -118,8 +127,8 @@ static bool take_header(struct finding *f)
 
 		if (cell_usd(name).valid || is_date(name))
 			return false;
-		is_amount[i] =
-			argument(f->arguments, "usd-column") ? is_given(f, "usd-column", name) : names_amount(name);
+		is_amount[i] = argument(f->arguments, "usd-column") ? is_given(f, "usd-column", name)
+								    : names_amount(name) || names_billed(name);
 		has_amount |= is_amount[i];
 		texts += name.size > 0;
 	}
@@ -283,8 +292,10 @@ static bool check_currency(struct finding *f)
 		return true;
 	layout->may_be_foreign = true;
 	for (unsigned i = 0; i < f->row.count; i++)
-		layout->has_currency[i] = cell_has_word(f->row.cells[i], WORDS("currency", "currencycode")) &&
-					  !names_amount(f->row.cells[i]);
+		layout->has_currency[i] =
+			cell_has_word(f->row.cells[i],
+				WORDS("currency", "currencycode", "billingcurrency", "billingcurrencycode")) &&
+			!names_amount(f->row.cells[i]);
 	sheet_seek(f->sheet, f->sheet->first, layout->separator, false);
 	while (sheet_next(f->sheet, &f->row) && f->row.start.offset < layout->header.offset)
 		for (unsigned i = 0; i < f->row.count; i++) {

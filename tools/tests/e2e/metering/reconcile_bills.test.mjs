@@ -80,7 +80,7 @@ const EXPORTS = [
 // Each has 1,234.50 USD on 12 January 2026, and a credit of 0.25 on the next day. Options follow the file.
 const READ = [
   [PLAIN],
-  ...EXPORTS.map((content) => [content]),
+  ...EXPORTS.flatMap((content) => [[content], [content.toUpperCase()]]),
   [lines("day,cost,charge class", "2026-01-12,1234.5,a", "2026-01-13,-0.25,")],
   [dated("2026-01-12T00:00+01:00", "2026-01-13T00:00+01:00"), "--time-zone=Europe/Berlin"],
   [dated("2026-01-13T07:59:00Z", "1768291260"), "--time-zone=America/Los_Angeles"],
