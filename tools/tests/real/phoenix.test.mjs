@@ -2,11 +2,18 @@
 import "./isolation.mjs";
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { fetchWhole } from "../e2e/support/client.mjs";
 import { KEY, eventually, freePort, post, start, temporaryFolder } from "../e2e/support/harness.mjs";
 import { answerModelRoute } from "../e2e/support/model_routes.mjs";
 import { openWithProvider } from "../e2e/support/own_provider.mjs";
 
 const PATIENCE_MS = 240000;
+
+// Phoenix finds its price by the model that a response names.
+function answer(text, request, response) {
+  const body = answerModelRoute(text, request, response);
+  return request.url.endsWith("/responses") ? { ...body, model: "gpt-4.1" } : body;
+}
 
 async function open(build) {
   const folder = temporaryFolder(),
@@ -37,23 +44,33 @@ async function open(build) {
   );
   const world = await openWithProvider(
     build,
-    answerModelRoute,
+    answer,
     `models:
-  - { id: gpt, provider: openai, price: { input: 1, output: 2 } }
+  - { id: gpt, provider: openai, upstream_model: gpt-4.1, price: { input: 1, output: 2 } }
   - { id: claude, provider: anthropic, price: { input: 1, output: 2 } }
-keys: [{ name: app, secret: ${KEY} }]
-workspaces: [{ id: default, retention: { store_prompts: true, store_responses: true } }]
-telemetry: { otlp_endpoint: "${url}", otlp_interval_ms: 0, content: true }
+keys: [{ name: app, secret: ${KEY}, team: support }]
+teams: [{ id: support, retention: { store_prompts: true, store_responses: true } }]
+telemetry:
+  otlp_endpoint: "${url}"
+  otlp_interval_ms: 0
+  content: true
+  resource_attributes: { openinference.project.name: support } # as the manual's Collector sets it
 `,
   );
-  const get = async (target) => (await (await fetch(url + target)).json()).data ?? [];
+  const get = async (target) =>
+    (await fetchWhole({ base: url, port }, target, undefined, { method: "GET" })).json?.data ?? [];
   const close = async () => {
     await world.close();
     child.kill("SIGKILL");
     await child.ended;
     fs.rmSync(folder, { recursive: true });
   };
-  return { ...world, get, close };
+  const costs = async () => {
+    const query = "{ projects(first: 9) { edges { node { name costSummary { total { cost } } } } } }";
+    const { json } = await fetchWhole({ base: url, port }, "/graphql", { query });
+    return Object.fromEntries(json.data.projects.edges.map(({ node }) => [node.name, node.costSummary.total.cost]));
+  };
+  return { ...world, get, costs, close };
 }
 
 const tests = {
@@ -77,13 +94,13 @@ const tests = {
 
     const spans = await eventually(
       async () => {
-        const all = await world.get("/v1/projects/default/spans");
+        const all = await world.get("/v1/projects/support/spans");
         return all.length === 8 && all;
       },
       "eight spans",
       PATIENCE_MS,
     );
-    const sessions = await world.get("/v1/projects/default/sessions");
+    const sessions = await world.get("/v1/projects/support/sessions");
     assert.deepEqual(sessions.map(({ session_id: id, traces }) => [id, traces.length]).sort(), [
       ["run-1", 3],
       ["run-2", 1],
@@ -103,6 +120,12 @@ const tests = {
         ["LLM", ["Third."], ["Hello."]],
       ],
     );
+    for (const { attributes } of spans) assert.equal(attributes["tollgate.team"], "support");
+    for (const { attributes } of calls) {
+      const [prompt, completion] = ["prompt", "completion"].map((kind) => attributes[`llm.token_count.${kind}`]);
+      assert.equal(attributes["gen_ai.usage.cost"], (prompt + 2 * completion) / 1e6);
+    }
+    await eventually(async () => (await world.costs()).support > 0, "a cost at Phoenix's own prices", 60000);
     assert.deepEqual(shown(calls[1], "input", "role"), ["system", "user", "assistant", "tool"]);
     assert.deepEqual(shown(calls[1], "input", "tool_calls.0.tool_call.function.name"), ["look"]);
   },

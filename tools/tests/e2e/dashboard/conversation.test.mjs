@@ -319,6 +319,7 @@ const tests = {
 
     await tab.open("me", null);
     await tab.submit({ "Virtual key": KEY }, "Show");
+    await tab.sees("Your prompts and responses are stored for 90 days");
     assert.deepEqual(
       (await tab.table("Runs")).map((row) => [row.Run, row.Agent, row.Calls, row.Cached, nusd(row["Lost to misses"])]),
       [["task", "node", "5", cached, lost]],

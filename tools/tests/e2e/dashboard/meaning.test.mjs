@@ -112,7 +112,7 @@ const tests = {
       200,
       { choices: [{ index: 0, message: { content: "Hi" }, finish_reason: "stop" }], usage },
     ]);
-    const headers = { "x-user": "grace", "x-gateway-run": "refactor-7" };
+    const headers = { "x-user": "grace", "x-gateway-run": "refactor-7", "x-client-request-id": "<b>trace&7" };
     await say(world, "north/alone", { headers });
     for (let n = 0; n < 4; n++) await say(world, "missing", { headers: { "x-user": "grace" } });
     await world.answer();
@@ -124,6 +124,8 @@ const tests = {
     await tab.click("Clear");
     await enter(tab, "Search", "refactor-7");
     assert.deepEqual(await column(tab, "Receipts", "Cached"), ["75%"]);
+    await enter(tab, "Search", "<b>trace&7");
+    assert.deepEqual([address(tab), await column(tab, "Receipts", "Cached")], [{ external_id: "<b>trace&7" }, ["75%"]]);
     await admin(world, "POST", "keys", { name: "of somebody else" });
     await enter(tab, "Search", "of somebody else");
     assert.deepEqual(Object.keys(address(tab)), ["key"], "a search takes the place of the one before");

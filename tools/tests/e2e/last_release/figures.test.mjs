@@ -53,6 +53,14 @@ async function callAsPerson(node, issuer, time) {
     await (await post(node, "/v1/chat/completions", chat(model), { key, headers: { "x-gateway-run": "r1" } })).text();
 }
 
+// The release's receipts have no `external_id`, which is the last column of CSV at the nodes of the build.
+function withoutNewField(target, text, released) {
+  if (!target.startsWith("/admin/receipts?") || !target.includes("format=csv")) return text;
+  const lines = released.split("\r\n");
+  const cut = (line, i) => (line === `${lines[i]},${i ? '""' : "external_id"}` ? lines[i] : line);
+  return text.split("\r\n").map(cut).join("\r\n");
+}
+
 async function readAnswers(node, source) {
   const answers = [];
   if (source) await answersFrom(node, source);
@@ -100,7 +108,11 @@ ${mixedConfiguration(node.mock.base)}  - { name: people, secret: people, team: s
       await restart(() => (replaced.build = build));
       for (const [place, node] of nodes.entries())
         for (const [i, text] of (await readAnswers(node, source)).entries())
-          assert.equal(text, expected[place][i], `${TARGETS[i]} at ${node.name}, after ${replaced.name} was replaced`);
+          assert.equal(
+            withoutNewField(TARGETS[i], text, expected[place][i]),
+            expected[place][i],
+            `${TARGETS[i]} at ${node.name}, after ${replaced.name} was replaced`,
+          );
     }
     console.log(`${TARGETS.length * count * count} answers compared`);
   });

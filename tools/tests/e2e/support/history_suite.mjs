@@ -68,6 +68,7 @@ const FILTERS = {
   agent: (r) => r.client.agent,
   address: (r) => r.client.address,
   personal_key: (r) => r.personal_key_id,
+  external_id: (r) => r.external_id,
   prompt_cache_miss: (r) => r.prompt_cache.miss,
   guardrail: (r) => pick([...Object.keys(r.guardrails.redactions), Object.keys(r.guardrails.redactions).join(",")]),
 };
@@ -207,6 +208,7 @@ async function drawReceipts(world, calls) {
       });
       const headers = {
         "x-gateway-run": pick(["r1", "r2"]),
+        "x-client-request-id": pick(["a", "it's"]),
         "x-gateway-tags": pick(["job=a,site=x", "site=y,job=b,odd=it's", "site=x", "odd=a\\b"]),
         "user-agent": pick(["claude-cli/2.0", "');DROP", "=1+1"]),
       };
@@ -624,6 +626,24 @@ const testsOf = (size) => ({
     );
   }),
 
+  "the audit log has a table of its own, also after ClickHouse has failed": alone(async (world) => {
+    const { house } = world;
+    await world.use(house.sinks({ audit: true }));
+    house.intercept = (_target, _statement, response) => response.writeHead(500).end();
+    await admin(world, "POST", "/teams", { id: "audited" });
+    house.intercept = null;
+    const [record] = (await get(world, "/admin/audit?action=team.create")).json.data;
+    const find = () => house.sql(`SELECT * FROM ${TABLE}_audit FINAL WHERE id = '${record.id}'`).catch(() => []);
+    const row = await until(async () => (await find())[0], "the record");
+    assert.deepEqual(
+      [row.action, row.object, row.workspace, JSON.parse(row.actor), row.before, JSON.parse(row.after)],
+      ["team.create", "audited", "default", record.actor, "", record.after],
+    );
+    assert.deepEqual(
+      house.errors.filter((error) => !error.includes("SELECT")),
+      [],
+    );
+  }),
   "a table gets the columns that it lacks, and has every field of a receipt": alone(async (world) => {
     const { house } = world,
       id = await call(world, "free", { "x-gateway-tags": "a=b" });
