@@ -10,17 +10,19 @@ import { headOf } from "../support/gateway.mjs";
 import { MASTER_KEY, PATIENT, eventually, run } from "../support/harness.mjs";
 import { reconcile } from "../support/reporting_provider.mjs";
 import { EVENTS, startProvider } from "../support/scripted_provider.mjs";
+import { answersFrom, openWarehouse } from "../../engines/warehouse.mjs";
 
 const INPUT_USD = { north: 5, south: 3, west: 1 }; // for a million tokens; output costs five times as much
 const PROVIDERS = Object.keys(INPUT_USD);
 const PROMPT = "All work and no play. ".repeat(2000);
 
-function configurationOf(node, origin, reservations) {
+function configurationOf(node, origin, reservations, house) {
   const model = (id, provider, more = "") =>
     `  - { id: ${id}, provider: ${provider}, upstream_model: at-${provider}, capabilities: [chat, streaming, prefill], ` +
     `price: { input: ${INPUT_USD[provider]}, output: ${5 * INPUT_USD[provider]} }, ${more} }`;
   return `${headOf(node)}shards: ${node.options.hedges ? 1 : 2}
 reservations: ${reservations}
+receipt_sinks: ${JSON.stringify(house?.sinks() ?? {})}
 routing: { ${PATIENT}, hedge: { enabled: ${node.options.hedges} }, stream_recovery: continue }
 providers:
 ${PROVIDERS.map((name) => `  - { name: ${name}, kind: anthropic, base_url: ${origin}/v1, credentials: [{ name: at-${name}, api_key: ${name} }] }`).join("\n")}
@@ -57,16 +59,24 @@ function answer(world, { secret: provider, body }, response) {
   return response;
 }
 
-async function open(build, { nodes, reservations, hedges = false }) {
+async function openClickHouse(build) {
+  const { code, stderr } = await run(path.join(import.meta.dirname, "../../engines/fetch_clickhouse"), [build]);
+  assert.equal(code, 0, stderr);
+  return openWarehouse(build);
+}
+
+async function open(build, { nodes, reservations, hedges = false, history = false }) {
+  const house = history ? await openClickHouse(build) : null;
   const provider = await startProvider((call, response) => answer(world, call, response));
   const world = await openCluster(build, {
     nodes,
     hedges,
     cluster: { enabled: nodes > 1 },
-    config: (node) => configurationOf(node, provider.url, reservations),
+    config: (node) => configurationOf(node, provider.url, reservations, house),
   });
   const close = world.close.bind(world);
-  world.close = () => close().finally(provider.close);
+  world.close = () => close().finally(provider.close).finally(house?.close);
+  world.house = house;
   world.last = world.nodes.at(-1);
   await admin(world.nodes[0], "POST", "/admin/workspaces/default/deposits", { amount_usd: 100, reference: "first" });
   return world;
@@ -167,17 +177,27 @@ const hedges = {
   },
 };
 
+const CALLS = 48;
+
+async function awaitHistory({ house, last }, receipts) {
+  if (!house) return;
+  await house.holds(receipts);
+  await answersFrom(last, "clickhouse", "/admin/spend/breakdown?by=credential");
+}
+
 const day = {
   async "each provider's bill equals its row of the statement, and reconcile passes"(world) {
-    const CALLS = 60;
     await begin(world, BUDGETS);
-    const faults = [null, "broken", "down", "cut", null, "broken", null];
+    const faults = ["broken", "down", "cut", null];
     const receipts = [];
     for (let call = 0; call < CALLS; call++) {
-      const of = { north: faults[call % 7], south: faults[call % 5] };
+      // Every third call meets a pair of faults. More would use up the retry budget.
+      const pair = Math.floor(call / 3),
+        of = call % 3 === 2 ? { north: faults[pair % 4], south: faults[Math.floor(pair / 4)] } : {};
       world.fault = (provider) => of[provider];
       receipts.push(await ask(world, "large", world.nodes[call % world.nodes.length]));
     }
+    await awaitHistory(world, CALLS);
     const today = receipts[0].timestamp.slice(0, 10),
       totalUsd = sum(Object.values(world.bills));
     const csv = (await admin(world.last, "GET", `/admin/statement?month=${today.slice(0, 7)}&then=provider`)).text;
@@ -215,6 +235,7 @@ const day = {
       ],
       [CALLS, CALLS, CALLS, CALLS],
     );
+    assert.deepEqual(world.house?.errors ?? [], []);
     assert.equal(sum(statement.map((row) => Number(row.requests))), CALLS);
     await assertBudgets(world, dueOf(world.bills));
   },
@@ -224,6 +245,7 @@ const day = {
     for (const node of world.nodes) assert.equal((await ask(world, "priceless", node)).cost.unpriced_calls, 1);
     assert.equal((await ask(world, "small")).cost.unpriced_calls, undefined);
     const count = world.nodes.length;
+    await awaitHistory(world, CALLS + count + 1);
     for (const target of ["/spend?by=model", `/spend?key=${world.caller.id}`, "/spend/breakdown?by=team"])
       assert.equal((await get(world, target)).total.unpriced_calls, count, target);
     const csv = (await admin(world.last, "GET", `/admin/statement?month=${new Date().toISOString().slice(0, 7)}`)).text;
@@ -247,4 +269,5 @@ export const suites = [
   suite("hedges at one node", { nodes: 1, reservations: "worst_case", hedges: true }, hedges),
   suite("hedges in a cluster", { nodes: 2, reservations: "estimate", hedges: true }, hedges),
   suite("a day of outages", { nodes: 2, reservations: "estimate" }, day),
+  suite("that day in ClickHouse", { nodes: 1, reservations: "estimate", history: true }, day),
 ];
