@@ -4,8 +4,7 @@
 #include "core/json_write.h"
 #include "route/providers/dialects/dialect.h"
 
-/* Codex reads no larger catalog. A model takes its instructions and less than MODEL_FRAME_BYTES. */
-enum { CATALOG_BYTES_MAX = 1024 * 1024, MODEL_FRAME_BYTES = 4096, PRIORITY_LAST = 100000 };
+enum { PRIORITY_LAST = 100000 }; /* above every rank; Codex takes the lowest priority first */
 
 /* A catalog replaces Codex's own instructions. */
 static const char instructions[] = {
@@ -63,9 +62,7 @@ static void print_catalog(const struct request *request, struct text *json)
 	const struct settings *settings = request->settings;
 
 	text_literal(json, "{\"models\":[");
-	for (unsigned i = 0;
-		i < settings->model_count && json->size + MODEL_FRAME_BYTES + sizeof(instructions) < CATALOG_BYTES_MAX;
-		i++)
+	for (unsigned i = 0; i < settings->model_count; i++)
 		if (agent_is_offered(request, &settings->models[i]) &&
 			dialect_model_lists(&settings->models[i], "tools"))
 			print_model(request, &settings->models[i], json);

@@ -677,7 +677,41 @@ const searchModelTests = {
   },
 };
 
+// Claude pauses a long search for its own clients to go on.
+function playPause(text, _, response) {
+  const result = { type: "web_search_tool_result", tool_use_id: "srvtoolu_1", content: [] },
+    usage = { input_tokens: 9, output_tokens: 9 };
+  const content = [result, { type: "text", text: "So far" }];
+  if (!JSON.parse(text).stream) return { id: "msg_1", content, stop_reason: "pause_turn", usage };
+  const events = [
+    { type: "message_start", message: { id: "msg_1", usage } },
+    ...content.flatMap((content_block, index) => [
+      { type: "content_block_start", index, content_block },
+      { type: "content_block_stop", index },
+    ]),
+    { type: "message_delta", delta: { stop_reason: "pause_turn" }, usage },
+    { type: "message_stop" },
+  ];
+  response
+    .setHeader("content-type", "text/event-stream")
+    .end(events.map((event) => `event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`).join(""));
+  return undefined;
+}
+
+const pauseTests = {
+  "it is an incomplete response": everyWay([CLAUDE], async (world, model, stream) => {
+    const answer = await openai(world).responses.create({ model, input: [QUESTION], tools: [WEB], stream });
+    assert.equal((stream ? (await Array.fromAsync(answer)).at(-1).response : answer).status, "incomplete");
+  }),
+};
+
 export const suites = [
+  {
+    name: "web search that Claude pauses",
+    open: (build) =>
+      openWithProvider(build, playPause, `models:\n${modelRow(CLAUDE)}keys: [{ name: demo, secret: ${KEY} }]\n`),
+    tests: pauseTests,
+  },
   {
     name: "web search, OpenAI's search models",
     open: (build) => openWithProvider(build, playChat, SEARCH_MODEL_SETTINGS),
