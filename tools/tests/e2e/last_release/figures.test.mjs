@@ -53,11 +53,14 @@ async function callAsPerson(node, issuer, time) {
     await (await post(node, "/v1/chat/completions", chat(model), { key, headers: { "x-gateway-run": "r1" } })).text();
 }
 
-// The release's receipts have no `external_id`, which is the last column of CSV at the nodes of the build.
+// The release lacks the last columns of each CSV at the nodes of the build, which its receipts leave empty.
 function withoutNewField(target, text, released) {
-  if (!target.startsWith("/admin/receipts?") || !target.includes("format=csv")) return text;
+  if (!target.includes("format=csv")) return text;
+  const [head, cells] = target.startsWith("/admin/receipts?")
+    ? ["external_id,attempts_usd", '"",""']
+    : ["unpriced_calls", "0"];
   const lines = released.split("\r\n");
-  const cut = (line, i) => (line === `${lines[i]},${i ? '""' : "external_id"}` ? lines[i] : line);
+  const cut = (line, i) => (line === `${lines[i]},${i ? cells : head}` ? lines[i] : line);
   return text.split("\r\n").map(cut).join("\r\n");
 }
 
