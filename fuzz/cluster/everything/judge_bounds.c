@@ -21,6 +21,12 @@ bool order_may_be_lost_by_power_cut(const struct order *order)
 	return strcmp(order->history->world->durability, "power") != 0 && precedes_power_cut(order);
 }
 
+/* A balance is an exact limit in either mode. */
+static bool goes_by_estimates(const struct order *order)
+{
+	return order->history->world->estimates && order->payer != PAYER_BALANCE;
+}
+
 /* A stop ends a stream whose client has left, and the node gives its lease back before it is down. */
 static bool is_being_cut(const struct order *order)
 {
@@ -38,8 +44,7 @@ bool order_is_exact(const struct order *order)
 		return order->first->status >= 400;
 	if (order->hang_ups || order_may_be_lost_by_power_cut(order) || site->had_crashed)
 		return false;
-	return order->done_ns ||
-	       (!order->interrupted && !is_being_cut(order) && strcmp(order->model, PLAIN_MODEL) != 0);
+	return order->done_ns || (!order->interrupted && !is_being_cut(order) && !goes_by_estimates(order));
 }
 
 /* Whether the other nodes must know its bill without its node. */
@@ -56,13 +61,19 @@ static unsigned count_attempts(const struct order *order)
 	return order->hang_ups + 1;
 }
 
-/* An estimate is at most a token for each byte of the prompt, and all the output that the provider was to make. */
+/*
+ * An estimate is at most a token for each byte of the prompt, all the output that the provider was to make, and 50
+ * tokens for each of the two seconds after which a failure comes at the latest.
+ */
 int64_t order_most_booked_nusd(const struct order *order)
 {
+	enum { UNSEEN_TOKENS = 100 };
+
 	if (order_is_exact(order) || (order->done_ns && !order->hang_ups) || order->kind == ORDER_BATCH)
 		return order->billed_nusd;
-	return count_attempts(order) * price_nusd(PROMPT_BYTES_MAX,
-					       order->arrived_ns && order->kind != ORDER_CALL ? order->tokens : 0) +
+	return count_attempts(order) *
+		       price_nusd(PROMPT_BYTES_MAX,
+			       UNSEEN_TOKENS + (order->arrived_ns && order->kind != ORDER_CALL ? order->tokens : 0)) +
 	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
 }
 
@@ -70,12 +81,6 @@ int64_t order_worst_case_nusd(const struct order *order)
 {
 	return count_attempts(order) *
 	       price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
-}
-
-/* A balance is an exact limit in either mode. */
-static bool goes_by_estimates(const struct order *order)
-{
-	return order->history->world->estimates && order->payer != PAYER_BALANCE;
 }
 
 /*

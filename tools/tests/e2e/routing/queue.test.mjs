@@ -337,7 +337,11 @@ const rules = {
       [served, (config) => config.replace("api_key: first", "api_key: second"), {}, { secret: "second" }],
       [served, (config) => config.replace(/(name: narrow.*?)\/v1/, "$1/v2"), {}, { path: "/v2/chat/completions" }],
       [served, (config) => config.replace("secret: b }", "secret: b, models: [narrow] }")],
-      [served, (config) => config.replace("secret: b }", "secret: b, models: [narrow] }"), { models: ["backed"] }],
+      [
+        [403, "model_not_allowed"],
+        (config) => config.replace("secret: b }", "secret: b, models: [narrow] }"),
+        { models: ["backed"] },
+      ],
     ];
     for (const [expected, change, more, sent = {}] of changes) {
       const release = await occupy(world, "a", "narrow");
