@@ -23,7 +23,6 @@
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
 
-struct attempt;
 struct attempt_token;
 
 /* How an attempt reports. served() or failed() is called once and last, when the attempt has nothing left to do. */
