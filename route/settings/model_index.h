@@ -64,6 +64,10 @@ bool model_list_covers(const struct model_index *index, const struct strings *li
 bool model_list_covers_all(
 	const struct model_index *index, const struct strings *list, const struct model_settings *model);
 
+/* Whether they cover any of the model's, for a list of glob_list_compile(), which is asked about few models. */
+bool model_globs_cover_any(
+	const struct model_index *index, const struct strings *globs, const struct model_settings *model);
+
 /*
  * The same for a call that a receipt tells of, by its model's id and its provider. The model may be gone, and then the
  * id is its only name. With an empty `provider`, `id` may be any name at a provider.

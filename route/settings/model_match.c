@@ -42,7 +42,7 @@ static bool matches_model(const struct strings *entries, const struct model_sett
 	const char *name;
 
 	for (unsigned i = 0; (name = short_name(model, i)); i++)
-		if (glob_match_any(entries, slice_of_string(name)))
+		if (name != model->id && glob_match_any(entries, slice_of_string(name)))
 			return true;
 	return glob_match_any(entries, slice_of_string(model->id));
 }
@@ -53,6 +53,7 @@ static bool matches_model(const struct strings *entries, const struct model_sett
  */
 static bool matches_spelling(const struct strings *entries, const char *provider, const char *name)
 {
+	const bool may_have_provider = entries->count > 1 || strchr(entries->list[0], '/');
 	struct model_spellings spellings;
 
 	model_spellings_of(name, &spellings);
@@ -61,6 +62,8 @@ static bool matches_spelling(const struct strings *entries, const char *provider
 
 		if (glob_match_any(entries, slice_of_string(spellings.list[i])))
 			return true;
+		if (!may_have_provider)
+			continue;
 		text_append(&whole, provider, "/", slice_of_string(spellings.list[i]));
 		if (!whole.full && glob_list_match(entries, text_slice(&whole), strlen(provider) + 1))
 			return true;
@@ -82,6 +85,17 @@ static bool matches_deployment(
 				     (plain != names[i] && matches_spelling(entries, provider, plain))))
 			return true;
 	}
+	return false;
+}
+
+static bool matches_any_name(
+	const struct settings *settings, const struct strings *entries, const struct model_settings *model)
+{
+	if (matches_model(entries, model))
+		return true;
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (matches_deployment(settings, entries, &model->deployments[i]))
+			return true;
 	return false;
 }
 
@@ -209,11 +223,13 @@ bool model_entry_covers_id(const struct model_index *index, const char *entry, s
 bool model_entry_is_idle(const struct model_index *index, const char *entry)
 {
 	const struct settings *settings = model_index_settings(index);
+	char *only = (char *)(uintptr_t)entry;
+	const struct strings entries = {.count = 1, .list = &only};
 
 	if (strcmp(entry, "*") == 0 || model_index_find(index, slice_of_string(entry)))
 		return false;
 	for (unsigned i = 0; i < settings->model_count; i++)
-		if (model_entry_covers(index, entry, &settings->models[i], NULL))
+		if (matches_any_name(settings, &entries, &settings->models[i]))
 			return false;
 	return true;
 }
@@ -384,6 +400,17 @@ bool model_list_covers(const struct model_index *index, const struct strings *li
 		return long_list_has(index, list, take_covered, model) ||
 		       matches_deployment(model_index_settings(index), list, deployment);
 	return any_entry(COVERS, list, (struct question){.index = index, .model = model, .deployment = deployment});
+}
+
+bool model_globs_cover_any(
+	const struct model_index *index, const struct strings *globs, const struct model_settings *model)
+{
+	if (globs->compiled)
+		return matches_any_name(model_index_settings(index), globs, model);
+	for (unsigned i = 0; i < globs->count; i++)
+		if (model_entry_covers(index, globs->list[i], model, NULL))
+			return true;
+	return false;
 }
 
 bool model_list_covers_all(

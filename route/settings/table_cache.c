@@ -1,5 +1,4 @@
 /* Tables: the response cache, and its overrides. */
-#include "route/settings/model_list.h"
 #include "route/settings/tables.h"
 
 enum { TTL_MAX_S = 31536000 };
@@ -35,7 +34,7 @@ static const struct schema_field cache_fields[] = {
 		"Whether identical requests share a response."),
 	ROW_INT("ttl_seconds", struct settings, cache.ttl_s, 1, TTL_MAX_S, "3600",
 		"How long a cached response is served."),
-	ROW_GLOBS("exclude_models", struct settings, cache.exclude_models, model_list_compile, false,
+	ROW_GLOBS("exclude_models", struct settings, cache.exclude_models, glob_list_compile, false,
 		"Models that are never cached: names or globs."),
 	ROW_INT("max_bytes", struct settings, cache.max_bytes, 0, BYTES_MAX, "1073741824",
 		"Its size on disk. 0: only concurrent requests share a response."),
@@ -58,7 +57,7 @@ static const struct schema semantic_override_schema = SCHEMA(semantic_override_f
 static const struct schema_field override_fields[] = {
 	{OVERRIDE("cache_enabled", SCHEMA_BOOL, enabled), .meaning = INHERITED},
 	{OVERRIDE("ttl_seconds", SCHEMA_INTEGER, ttl_s), .min = 1, .max = TTL_MAX_S, .meaning = INHERITED},
-	ROW_GLOBS("exclude_models", struct cache_overrides, exclude_models, model_list_compile, false,
+	ROW_GLOBS("exclude_models", struct cache_overrides, exclude_models, glob_list_compile, false,
 		"Further models that are never cached."),
 	{OVERRIDE("max_bytes", SCHEMA_INTEGER, max_bytes), .max = BYTES_MAX, .meaning = "Its own share of the cache."},
 	ROW_PART("semantic", semantic_override_schema, "The semantic cache, which also matches reworded questions."),

@@ -96,10 +96,7 @@ bool cache_policy_control(struct cache_policy *policy, const struct json_parser 
 
 static bool lists_model(const struct model_index *index, const struct strings *list, const struct model_settings *model)
 {
-	for (unsigned i = 0; list->count && i < model->deployment_count; i++)
-		if (model_list_covers(index, list, model, &model->deployments[i]))
-			return true;
-	return false;
+	return list->count && model_globs_cover_any(index, list, model);
 }
 
 bool cache_policy_excludes(

@@ -75,13 +75,16 @@ void model_spellings_of(const char *name, struct model_spellings *spellings)
 	const char *resource = strncmp(name, "arn:", 4) == 0 ? strrchr(name, '/') : NULL;
 	struct slice whole = slice_of_string(resource ? resource + 1 : name);
 	struct slice anywhere = without_prefix(whole, bedrock_regions);
+	struct slice plain = without_prefix(anywhere, vendor_prefixes);
 
 	spellings->count = 0;
 	if (whole.size > MODEL_NAME_BYTES_MAX)
 		return;
 	add_versions(spellings, whole);
-	add_versions(spellings, anywhere);
-	add_versions(spellings, without_prefix(anywhere, vendor_prefixes));
+	if (anywhere.size < whole.size)
+		add_versions(spellings, anywhere);
+	if (plain.size < anywhere.size)
+		add_versions(spellings, plain);
 }
 
 /* An id at Bedrock begins with its vendor and a dot. An inference profile's region may stand before, but not at Mantle.
