@@ -293,6 +293,19 @@ static void long_answers(struct scenario *s)
 	s->terms.budget_nusd = s->terms.spending.key_budget_nusd = (int64_t)pick(s, 3, 6) * USD_NUSD;
 }
 
+/* Hedges reserve beside their first attempts, from a budget that ends, and in every other history from a balance. */
+static void paid_hedges(struct scenario *s)
+{
+	s->terms.estimates = s->seed % 4 < 2;
+	spending_draw(s);
+	make_plain(s, 8, 40);
+	s->terms.hedge_percent = 50;
+	s->terms.shard_count = (unsigned)pick(s, 1, 2);
+	s->terms.attempts = 3;
+	s->terms.race.hosted = s->seed % 2;
+	s->terms.budget_nusd = s->terms.spending.key_budget_nusd = (int64_t)pick(s, 2, 20) * USD_NUSD;
+}
+
 enum { EARLY_KEEP_ALIVE_MS = 1 };
 
 /* A stream's head goes out while another shard decides on its money. */
@@ -367,7 +380,7 @@ void focus_draw(struct scenario *s)
 		cuts_over_tls, early_leavers, reasoning_beyond_limit, edited_conversations, absurd_usage,
 		stopped_streams, lone_agent, grown_bodies, background_leavers, realtime_leavers, http_leavers,
 		token_limit, refused_turns, translations, free_tokens, parallel_agents, cached_turns, early_keep_alives,
-		unconfirmed_batches, cut_reasoning, cut_files, long_answers};
+		unconfirmed_batches, cut_reasoning, cut_files, long_answers, paid_hedges};
 
 	s->terms.focus.on = true;
 	rows[(s->seed - FOCUSED_FROM) / FOCUS_SEEDS % countof(rows)](s);

@@ -64,6 +64,7 @@ FOCUSED = [
     ("streams break after fast reasoning", 40, 12),
     ("streams with a file break", 41, 8),
     ("long answers run at once", 42, 96),
+    ("hedges are paid for", 43, 12),
 ]
 REPEATED_SEEDS = {
     "a seed": 17,
