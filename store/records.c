@@ -108,6 +108,11 @@ static void on_write(struct letter *letter)
 	struct records_write *write = container_of(letter, struct records_write, letter);
 
 	assert_on_shard(&write->store->writer.shard);
+	for (unsigned i = 0; i < write->count; i++)
+		if (write->records[i].table == RECORDS_LINKS) { /* Its person's meter needs the latest receipts counted. */
+			writer_catch_up(&write->store->writer);
+			break;
+		}
 	write->result = write_records(write->store, write->records, write->count);
 	shard_send(write->shard, letter, on_written, &write->store->writer.shard);
 }

@@ -71,9 +71,13 @@ bool filter_selects(const struct receipt_filter *filter, enum dimension dimensio
 	const struct slice wanted = filter->equals[dimension];
 	struct slice rest = value;
 
-	for (struct slice others = filter_other_values(filter, dimension); others.size;)
-		if (slice_equal(slice_cut(&others, '\0'), value))
+	for (struct slice others = filter_other_values(filter, dimension); others.size;) {
+		const struct slice other = slice_cut(&others, '\0');
+		const bool is_address = dimension == DIMENSION_USER && slice_contains(other, SLICE("@"));
+
+		if (is_address ? slice_equal_nocase(other, value) : slice_equal(other, value))
 			return true;
+	}
 	if (dimension == DIMENSION_CREDENTIAL && rest.size) {
 		slice_cut(&rest, '/');
 		if (slice_equal(rest, wanted))

@@ -43,7 +43,8 @@ struct receipt_filter {                         /* zeroed: every receipt */
 	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any value; empty: receipts without a value */
 	struct slice external_id;               /* likewise; it is no dimension, since each call may have its own */
 	struct slice other_models, other_requested_models; /* further values that match, each with a NUL behind it */
-	uint64_t since_ns, until_ns;                       /* wall time; until_ns is excluded, and 0 means no end */
+	struct slice other_users;    /* likewise; an address among them is in lower case, and matches in any case */
+	uint64_t since_ns, until_ns; /* wall time; until_ns is excluded, and 0 means no end */
 	uint64_t min_latency_ms, min_cost_nusd;
 	const struct bounds *bounds;
 };
@@ -60,6 +61,8 @@ static inline struct slice filter_other_values(const struct receipt_filter *filt
 {
 	if (dimension == DIMENSION_MODEL)
 		return filter->other_models;
+	if (dimension == DIMENSION_USER)
+		return filter->other_users;
 	return dimension == DIMENSION_REQUESTED_MODEL ? filter->other_requested_models : SLICE_NONE;
 }
 

@@ -139,7 +139,8 @@ static struct totals choose_totals(struct kv *kv, struct receipt_filter *filter)
 		enum counter_dimension of = narrowest_first[i];
 		enum dimension dimension = total_names[of].second;
 
-		if (filter->equals[dimension].size && (!filter->bounds || of == COUNTER_TEAM || of == totals.of)) {
+		if (filter->equals[dimension].size && !filter_other_values(filter, dimension).size &&
+			(!filter->bounds || of == COUNTER_TEAM || of == totals.of)) {
 			totals.of = of;
 			totals.counted = known.equals[dimension] = filter->equals[dimension];
 		}
@@ -204,9 +205,10 @@ static bool is_wanted(const struct search *search, size_t row)
 	const struct share *share = search->state;
 
 	for (enum dimension d = DIMENSION_KEY; d <= DIMENSION_USER; d++) {
-		struct slice wanted = search->query->filter.equals[d];
+		const struct receipt_filter *filter = &search->query->filter;
 
-		if (wanted.data && !slice_equal(share->columns[d]->names[share->columns[d]->values[row]], wanted))
+		if (filter->equals[d].data &&
+			!filter_selects(filter, d, share->columns[d]->names[share->columns[d]->values[row]]))
 			return false;
 	}
 	return true;

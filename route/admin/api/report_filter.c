@@ -38,9 +38,38 @@ static bool resolve_requested(struct request *request, struct receipt_filter *fi
 	return true;
 }
 
+/* The receipts of an address that has changed hands are two people's, so only a filter that names it selects them. */
+bool report_filter_add_ids(struct request *request, struct receipt_filter *filter)
+{
+	const struct person_ids *links = &request->snapshot->keys->people.ids;
+	const struct slice given = filter->equals[DIMENSION_USER];
+	const struct person_link *own = given.size ? person_link_of(links, given) : nullptr;
+	struct person_id_list ids;
+	struct text others;
+
+	person_list_ids(links, given, &ids);
+	if (!ids.count || (ids.count == 1 && !person_is_address(given)))
+		return true;
+	others = arena_text(&request->arena, ids.count * PERSON_NAME_BYTES);
+	for (const struct person_id *id = ids.of; id < ids.of + ids.count; id++) {
+		const struct slice name = slice_of_string(id->name);
+
+		if (id->link && id->link->passed_ns && id->link != own)
+			continue;
+		if (person_is_address(name))
+			scim_print_lower(name, &others);
+		else
+			text_add(&others, name);
+		text_char(&others, '\0');
+	}
+	filter->other_users = text_slice(&others);
+	return !others.full;
+}
+
 bool report_filter_resolve(struct request *request, struct receipt_filter *filter)
 {
-	if ((!filter->equals[DIMENSION_MODEL].size || resolve_served(request, filter)) &&
+	if (report_filter_add_ids(request, filter) &&
+		(!filter->equals[DIMENSION_MODEL].size || resolve_served(request, filter)) &&
 		(!filter->equals[DIMENSION_REQUESTED_MODEL].size || resolve_requested(request, filter)))
 		return true;
 	request_refuse_memory(request);

@@ -5,7 +5,10 @@
 #include "route/serve/request/request.h"
 #include "store/search/filter.h"
 
-/* Lets the filters of models select a model under all its names. Returns false after rejecting the request. */
+/* Lets the filter `user` select a person under all their ids. False: out of memory. */
+bool report_filter_add_ids(struct request *request, struct receipt_filter *filter);
+
+/* Does that, and the same for the filters of models. Returns false after rejecting the request. */
 bool report_filter_resolve(struct request *request, struct receipt_filter *filter);
 
 /*

@@ -3,6 +3,7 @@
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
+#include "route/admin/api/report_filter.h"
 #include "route/control/tenancy/tenant_index.h"
 #include "route/settings/period.h"
 #include "store/spend.h"
@@ -85,7 +86,7 @@ static struct slice read_sum(
 	while (request_next_parameter(request, &rest, &name, &value))
 		if (!set_parameter(query, name, value))
 			return name.data ? name : SLICE("");
-	return SLICE_NONE;
+	return report_filter_add_ids(request, &query->filter) ? SLICE_NONE : SLICE("user");
 }
 
 /* False: the request was refused. */

@@ -160,6 +160,9 @@ static void spread(struct tenancy *tenancy)
 		tenancy_retention_learn(tenancy, false);
 		tenancy->hooks->workspaces_changed(tenancy->context, tenancy->config);
 	}
+	/* The write has committed the latest receipts too. A tick adds those of a linked id to its person's meter. */
+	if (tenancy->config->tenants->by_id[TENANT_LINK].root != old->tenants->by_id[TENANT_LINK].root)
+		tenancy->hooks->tick(tenancy->context, &tenancy->shard, tenancy->config);
 	tenancy->spreading = tenancy->shard_count;
 	for (unsigned i = 0; i < tenancy->shard_count; i++) {
 		struct tenancy_spread *one = &tenancy->spreads[i];

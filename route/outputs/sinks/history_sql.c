@@ -156,7 +156,12 @@ static void add_equals(struct sql *sql, enum dimension dimension, struct slice w
 		text_append(&sql->text, "has([execution_credential, ", values[dimension], "], ");
 		sql_add(sql, "$)", wanted);
 	} else if (others.size) {
-		text_string(&sql->text, values[dimension]);
+		const char *value = values[dimension];
+
+		if (dimension == DIMENSION_USER)
+			text_append(&sql->text, "if(position(", value, ", '@') > 0, lower(", value, "), ", value, ")");
+		else
+			text_string(&sql->text, value);
 		sql_add(sql, " IN ($", wanted);
 		while (others.size)
 			sql_add(sql, ", $", slice_cut(&others, '\0'));

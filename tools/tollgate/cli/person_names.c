@@ -21,20 +21,13 @@ static bool add_person(struct client *client, struct listed_people *people, cons
 	return true;
 }
 
-static void read_ids(const struct client *client, json_ref row, const char *word, struct listed_person *person)
+static bool has_word_as_id(const struct client *client, json_ref row, const char *word)
 {
-	struct text further = text_over(person->further_ids, sizeof(person->further_ids) - 1);
+	bool has = slice_equal_nocase(client_text(client, row, "id"), slice_of_string(word));
 
-	person->has_word_as_id = strcasecmp(person->id, word) == 0;
-	for (json_ref at = client_first(client, row, "ids"); at != JSON_NONE; at = json_next(client->parser, at)) {
-		const struct slice id = client_text(client, at, "id");
-
-		person->has_word_as_id |= slice_equal_nocase(id, slice_of_string(word));
-		if (!slice_equal(id, slice_of_string(person->id)) &&
-			further.size + id.size + 2 < sizeof(person->further_ids))
-			text_append(&further, id, "\n");
-	}
-	person->further_ids[further.size] = '\0';
+	for (json_ref at = client_first(client, row, "ids"); at != JSON_NONE; at = json_next(client->parser, at))
+		has |= slice_equal_nocase(client_text(client, at, "id"), slice_of_string(word));
+	return has;
 }
 
 static bool add_matches(struct client *client, const struct arguments *arguments, const char *word, bool by_name_too,
@@ -54,7 +47,7 @@ static bool add_matches(struct client *client, const struct arguments *arguments
 			client_copy(client, row, "name", person.name, sizeof(person.name));
 			client_copy(client, row, "workspace", person.workspace, sizeof(person.workspace));
 			client_copy(client, row, "team", person.team, sizeof(person.team));
-			read_ids(client, row, word, &person);
+			person.has_word_as_id = has_word_as_id(client, row, word);
 			if ((person.has_word_as_id || (by_name_too && strcasecmp(person.name, word) == 0)) &&
 				!add_person(client, people, &person))
 				return false;
@@ -162,44 +155,30 @@ static const char *choose_id(const struct listed_people *people, const char *wor
 	return named ? named : word;
 }
 
-static bool has_receipts(struct client *client, const char *id)
+static bool is_further_id(const struct listed_people *people, const char *id)
 {
-	char cursor[CLIENT_CURSOR_BYTES] = "";
-
-	return client_get_page(
-		       client, "/admin/receipts?limit=1", (struct client_filter[]){{"user", id}, {0}}, cursor) &&
-	       client_first_row(client) != JSON_NONE;
-}
-
-static void print_further_ids(const struct listed_people *people, const char *except, struct text *list)
-{
-	for (struct slice rest = slice_of_string(people->count ? people->list[0].further_ids : ""); rest.size;) {
-		const struct slice id = slice_cut(&rest, '\n');
-
-		if (!slice_equal(id, slice_of_string(except)))
-			text_append(list, list->size ? ", " : "", id);
-	}
+	for (size_t i = 0; i < people->match_count; i++)
+		if (people->list[i].has_word_as_id && strcmp(people->list[i].id, id) == 0)
+			return true;
+	return false;
 }
 
 /* An id must work even if the list fails. The command's own request reports a failure. */
-static bool find_id(struct client *client, const struct arguments *arguments, const char *word, bool is_filter,
+bool person_id_of(struct client *client, const struct arguments *arguments, const char *word,
 	char id[static PERSON_NAMES_ID_BYTES])
 {
 	struct listed_people people = {0};
-	LOCAL_TEXT(others, 2 * ID_LIST_BYTES + 64);
+	LOCAL_TEXT(others, ID_LIST_BYTES);
 	const char *chosen;
 	bool is_shared;
 
 	client->quiet = true;
 	chosen = *word && people_called(client, arguments, word, &people) ? choose_id(&people, word) : word;
-	if (is_filter && chosen && strcmp(chosen, word) != 0 && has_receipts(client, word))
-		chosen = word;
 	client->quiet = false;
 	is_shared = !chosen;
-	snprintf(id, PERSON_NAMES_ID_BYTES, "%s", chosen ? chosen : "");
-	print_ids(&people, id, &others);
-	if (is_filter && chosen)
-		print_further_ids(&people, id, &others);
+	print_ids(&people, chosen ? chosen : "", &others);
+	/* The gateway resolves any id, and an address that has changed hands selects receipts only if it is named. */
+	snprintf(id, PERSON_NAMES_ID_BYTES, "%s", !chosen ? "" : is_further_id(&people, chosen) ? word : chosen);
 	free(people.list);
 	if (is_shared)
 		return client_fail(client, "several people are called \"%s\" (give one of their ids: %.*s)", word,
@@ -209,18 +188,6 @@ static bool find_id(struct client *client, const struct arguments *arguments, co
 			"tollgate: warning: this command covers only the id \"%s\". The same person may also have: %.*s",
 			id, (int)others.size, others.data);
 	return true;
-}
-
-bool person_id_of(struct client *client, const struct arguments *arguments, const char *word,
-	char id[static PERSON_NAMES_ID_BYTES])
-{
-	return find_id(client, arguments, word, false, id);
-}
-
-bool person_filter_of(struct client *client, const struct arguments *arguments, const char *word,
-	char id[static PERSON_NAMES_ID_BYTES])
-{
-	return find_id(client, arguments, word, true, id);
 }
 
 bool person_path(struct client *client, const char *id, const char *rest, const char *workspace, const char *team,

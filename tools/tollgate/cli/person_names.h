@@ -16,7 +16,6 @@ enum {
 struct listed_person {
 	char id[PERSON_NAMES_ID_BYTES], name[PERSON_NAMES_ID_BYTES];
 	char workspace[PERSON_NAMES_PLACE_BYTES], team[PERSON_NAMES_PLACE_BYTES];
-	char further_ids[4 * PERSON_NAMES_ID_BYTES]; /* as many as fit, each followed by a line feed */
 	bool has_word_as_id;
 };
 
@@ -41,10 +40,6 @@ bool people_in_audit_log(
  * name. Returns false after a line on stderr, also when several people have the name.
  */
 bool person_id_of(struct client *client, const struct arguments *arguments, const char *word,
-	char id[static PERSON_NAMES_ID_BYTES]);
-
-/* The same for a filter of receipts, which have the one id that each call brought. */
-bool person_filter_of(struct client *client, const struct arguments *arguments, const char *word,
 	char id[static PERSON_NAMES_ID_BYTES]);
 
 /* Writes /admin/people/ID, then `rest`, then the query. `workspace` and `team` may be NULL. False after a line on

@@ -288,7 +288,7 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 
 	if (key && !key_id_of(&r->client, key, r->key))
 		return false;
-	if (user && !person_filter_of(&r->client, r->arguments, user, r->user))
+	if (user && !person_id_of(&r->client, r->arguments, user, r->user))
 		return false;
 	if (format)
 		return client_export(&r->client, "/admin/receipts", filters);

@@ -200,7 +200,7 @@ static bool find_ids(struct spend *s, const struct arguments *arguments)
 	s->key = key ? s->key_id : NULL;
 	s->user = user ? s->user_id : NULL;
 	return (!key || key_id_of(&s->client, key, s->key_id)) &&
-	       (!user || person_filter_of(&s->client, arguments, user, s->user_id));
+	       (!user || person_id_of(&s->client, arguments, user, s->user_id));
 }
 
 static int show_spend(const struct arguments *arguments)

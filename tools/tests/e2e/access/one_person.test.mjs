@@ -177,14 +177,17 @@ const commands = {
     assert.equal(outcome(await use(world, key)), "403 user_disabled");
   },
 
-  async "a command covers all ids of a person, or names the other one"(world) {
+  async "each command that takes a person covers their linked ids, and names one that is not linked"(world) {
+    const lines = ["people show", "people update --monthly-usd 9", "spend --user", "receipts --user"];
+    lines.push("budgets reset --window monthly --user");
     await served(world, await signIn(world, "cy", "search"));
     await served(world, KEY, { "x-user": "cy@example.com" });
-    for (const line of ["people show", "people update --monthly-usd 9", "budgets reset --window monthly --user"]) {
-      const { stdout, stderr } = await tollgate(world, `${line} cy@example.com`);
-      assert.deepEqual([stdout.includes("id-cy"), stderr], [true, ""], line);
+    for (const given of ["cy@example.com", "id-cy"]) {
+      for (const line of lines) assert.equal((await tollgate(world, `${line} ${given}`)).stderr, "", line);
+      assert.equal((await tollgate(world, `receipts --user ${given}`)).stdout.match(/req_/g).length, 2);
     }
-    for (const line of ["spend --user", "receipts --user"])
+    await tollgate(world, "people part id-cy --id cy@example.com");
+    for (const line of lines)
       for (const [given, other] of [
         ["cy@example.com", "id-cy"],
         ["id-cy", "cy@example.com"],

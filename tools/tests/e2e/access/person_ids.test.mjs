@@ -69,6 +69,9 @@ const opaqueIds = {
       data.map(({ ids, windows }) => [ids.map(({ id }) => id), windows[0].spent_usd]),
       [[["id-ada", "ada@example.com"], usd(4)]],
     );
+    for (const report of ["spend?by=workspace", "spend/breakdown?by=workspace"])
+      for (const id of ["id-ada", "aDa@example.com"])
+        assert.equal((await must(admin(node, "GET", `/admin/${report}&user=${id}`))).data[0].spend_usd, usd(4), report);
     assert.match(await tollgate(world, "people list"), /id-ada.*ada@example\.com/);
     await tollgate(world, `people update Ada@example.com --monthly-usd ${usd(5)}`);
     assert.deepEqual([await ways[0](), await ways[1]()], [SERVED, SPENT]);
