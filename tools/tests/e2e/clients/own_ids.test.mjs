@@ -92,7 +92,7 @@ const tests = {
     assert.deepEqual(listed.match(/req_\w+/g), [first.request_id]);
     assert.ok(!(await command(world, "receipts", first.request_id)).includes("\u001b"));
     const { text } = await world.admin("GET", `/receipts?format=csv&external_id=${encodeURIComponent(odd)}`);
-    assert.match(text, /,external_id\r\n.*,"'=1\+1 ""a"", <b>/);
+    assert.match(text, /,external_id\b.*\r\n.*,"'=1\+1 ""a"", <b>/);
   },
 
   async "LiteLLM's session names the run, unless the call has one"(world) {

@@ -249,7 +249,7 @@ const spending = {
     const second = await spend(world, `by=key&limit=1&cursor=${first.next_cursor}`);
     assert.notEqual(second.data[0].key, first.data[0].key);
     assert.deepEqual(second.total, first.total);
-    for (const [query, param] of [["by=color", "by"], ["from=yesterday", "from"], ["limit=0", "limit"], ["what=1", "what"]]) {
+    for (const [query, param] of [["by=color", "by"], ["from=tuesday", "from"], ["limit=0", "limit"], ["what=1", "what"]]) {
       const wrong = await spend(world, query);
       assert.equal(wrong.status, 400, query);
       assert.equal(wrong.error.param, param);

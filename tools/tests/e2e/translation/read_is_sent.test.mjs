@@ -239,7 +239,8 @@ const tests = {
       const answer = await send(
         world,
         path,
-        '"metadata":{"type":"first","\\u0074ype":"second"},"metadata":{"third":"3"}',
+        `${path.endsWith("chat/completions") ? '"store":true,' : ""}` +
+          '"metadata":{"type":"first","\\u0074ype":"second"},"metadata":{"third":"3"}',
       );
       assert.equal(answer.status, 200, await answer.text());
       assert.match(world.seen.at(-1), /"metadata":\{"type":"first"\}/);
