@@ -54,6 +54,7 @@ const APIS = {
       model: "openai",
       user: T,
       stop: [T],
+      store: true,
       metadata: DATA,
       unknown: DATA,
       prediction: { type: "content", content: T },

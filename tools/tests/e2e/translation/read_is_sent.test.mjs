@@ -239,7 +239,7 @@ const tests = {
       const answer = await send(
         world,
         path,
-        `${path.endsWith("chat/completions") ? '"store":true,' : ""}` +
+        `${[CHAT, ENDPOINT].includes(path) ? '"store":true,' : ""}` +
           '"metadata":{"type":"first","\\u0074ype":"second"},"metadata":{"third":"3"}',
       );
       assert.equal(answer.status, 200, await answer.text());
