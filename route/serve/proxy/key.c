@@ -10,6 +10,8 @@
 
 #include <ctype.h>
 
+constexpr size_t SEARCHED_KEY_BYTES_MIN = 20; /* A shorter key may be a word that an honest body has. */
+
 /* A route names the header of its API by setting the upstream's own credential there. */
 static bool is_named_by_route(const struct project_settings *project, struct slice name)
 {
@@ -114,7 +116,7 @@ bool proxy_remove_key(struct proxy_call *call, struct slice *query)
 	struct text kept;
 
 	*query = head->query;
-	if (key.size && slice_contains(call->body.whole, key) && !remove_from_body(call, key))
+	if (key.size >= SEARCHED_KEY_BYTES_MIN && slice_contains(call->body.whole, key) && !remove_from_body(call, key))
 		return false;
 	if (!key.size || !slice_contains(head->query, key))
 		return true;

@@ -1,5 +1,7 @@
 // What an API's own SDK does through an HTTP route: where it puts its key, how it pages, and what its paths have.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { admin } from "../support/admin.mjs";
 import { send } from "../support/client.mjs";
 import { KEY, MASTER_KEY, until } from "../support/harness.mjs";
 import { projectSuite } from "../support/http_project.mjs";
@@ -95,6 +97,13 @@ const tests = {
         assert.deepEqual(JSON.parse(await passed(JSON.stringify(sent, null, indent), "application/json")), rest);
     assert.equal(await passed(`q=1&key=${KEY}&page=2`, "application/x-www-form-urlencoded"), "q=1&page=2");
     assert.equal(await passed(`<key>${KEY}</key>${KEY}`, "text/xml"), `<key>${masked}</key>${masked}`);
+  },
+
+  async "a body stays whole if the key is an ordinary word"(world) {
+    const body = '{"type":"search","q":"research"}',
+      secret_sha256 = createHash("sha256").update("search").digest("hex");
+    await admin(world, "POST", "/admin/keys", { name: "word", secret_sha256 });
+    assert.equal((await send(world, "POST", "/api/hub/other", { body, key: "search" })).text, body);
   },
 
   async "a key in a usual header comes first, and no key is logged or kept"(world) {
