@@ -30,7 +30,8 @@ bool openai_read_figure(const struct json_parser *p, json_ref object, struct sli
 
 /* Parts of the prompt's tokens, or of the answer's. */
 struct details {
-	uint64_t cached, cache_write, cache_write_12h, reasoning, audio, image, cached_audio, cached_image;
+	uint64_t cached, cache_write, cache_write_1h, cache_write_12h, reasoning, audio, image, cached_audio,
+		cached_image;
 	bool unpriced;
 };
 
@@ -68,7 +69,8 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 		if (slice_equal(key, SLICE("cached_tokens")))
 			credible = openai_read_count(p, m, &details->cached);
 		else if (slice_equal(key, SLICE("cache_write_tokens")) ||
-			 slice_equal(key, SLICE("cache_creation_input_tokens"))) /* Alibaba's */
+			 slice_equal(key, SLICE("cache_creation_input_tokens")) || /* Alibaba's */
+			 slice_equal(key, SLICE("cache_creation_tokens")))         /* LiteLLM's */
 			credible = openai_read_count(p, m, &details->cache_write);
 		else if (slice_equal(key, SLICE("reasoning_tokens")))
 			credible = openai_read_count(p, m, &details->reasoning);
@@ -81,6 +83,9 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 				   openai_read_figure(p, m, SLICE("image_tokens"), &details->cached_image);
 		else if (slice_equal(key, SLICE("cache_write_tokens_details")))
 			credible = read_cache_writes(p, m, details);
+		else if (slice_equal(key, SLICE("cache_creation_token_details"))) /* LiteLLM's, of Claude */
+			credible =
+				openai_read_figure(p, m, SLICE("ephemeral_1h_input_tokens"), &details->cache_write_1h);
 	}
 	return credible;
 }
@@ -89,6 +94,7 @@ struct report {
 	uint64_t input, output, total;
 	struct details of_input, of_output;
 	uint64_t cached;  /* as Kimi and DeepSeek state it, beside the details or without them */
+	uint64_t written; /* likewise, as proxies of Claude state it */
 	uint64_t sources; /* of xAI's searches, which have a price each */
 	bool has_cost;
 };
@@ -125,7 +131,11 @@ static bool read_report(const struct json_parser *p, json_ref object, bool respo
 			report->has_cost = true;
 		else if (slice_equal(key, SLICE("cached_tokens")) || slice_equal(key, SLICE("prompt_cache_hit_tokens")))
 			credible = openai_read_count(p, m, &report->cached);
+		else if (slice_equal(key, SLICE("cache_creation_input_tokens")))
+			credible = openai_read_count(p, m, &report->written);
 	}
+	if (!report->of_input.cache_write)
+		report->of_input.cache_write = report->written;
 	if (!report->of_input.cached)
 		report->of_input.cached = report->cached;
 	return credible;
@@ -167,6 +177,8 @@ static void take_tokens(const struct json_parser *p, struct report *report, stru
 		.reasoning_tokens = MAX(out->reasoning, apart),
 		.unpriced = report->sources > 0 || in->unpriced};
 	usage->cache_write_12h_tokens = (uint32_t)MIN(in->cache_write_12h, usage->cache_write_tokens);
+	usage->cache_write_1h_tokens =
+		(uint32_t)MIN(in->cache_write_1h, usage->cache_write_tokens - usage->cache_write_12h_tokens);
 	if (in->audio | in->image | out->audio | out->image)
 		openai_set_media(usage,
 			(struct usage_medium){(uint32_t)in->audio, (uint32_t)in->cached_audio, (uint32_t)out->audio},

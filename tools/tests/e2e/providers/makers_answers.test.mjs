@@ -13,7 +13,8 @@ providers:
   - { name: anthropic, kind: anthropic, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
 models:
   - { id: routed, provider: router, upstream_model: any }
-  - { id: proxied-claude, provider: proxy, upstream_model: claude-sonnet-4-6 }
+  - { id: proxied-claude, provider: proxy, upstream_model: claude-sonnet-4-6,
+      price: { input: 3, cache_write: 3.75, cache_write_1h: 6, output: 15 } }
   - { id: compound, provider: groq, upstream_model: groq/compound }
   - { id: gpt, provider: openai, upstream_model: gpt-4o }
   - { id: listed, provider: openai, upstream_model: gpt-4o, capabilities: [chat] }
@@ -27,10 +28,10 @@ const CUT = { id: "call_1", type: "function", function: { name: "look", argument
 const RESPONSE = { id: "resp_1", status: "completed", usage: { input_tokens: 9, output_tokens: 9 } };
 const SAID = { type: "message", role: "assistant", content: [{ type: "output_text", text: "Hi" }] };
 
-const answers = (world, message, ending) =>
+const answers = (world, message, ending, usage = USAGE) =>
   world.answer(({ body }) => {
-    if (!body.stream) return [200, { id: "c", choices: [{ index: 0, message, ...ending }], usage: USAGE }];
-    const last = { id: "c", choices: [{ index: 0, delta: {}, ...ending }], usage: USAGE };
+    if (!body.stream) return [200, { id: "c", choices: [{ index: 0, message, ...ending }], usage }];
+    const last = { id: "c", choices: [{ index: 0, delta: {}, ...ending }], usage };
     return [
       200,
       `${event({ id: "c", choices: [{ index: 0, delta: message }] })}${event(last)}data: [DONE]\n\n`,
@@ -111,6 +112,30 @@ const tests = {
       world.calls.map(({ body }) => body.messages[2]),
       [{ ...result, cache_control: mark }, result],
     );
+  },
+
+  async "a proxy's writes to Claude's cache are booked by their lifetime"(world) {
+    const tokens = 100000;
+    const anHour = {
+      cache_creation_tokens: tokens,
+      cache_creation_token_details: { ephemeral_1h_input_tokens: tokens },
+    };
+    for (const [counts, usd] of [
+      [{ prompt_tokens_details: { cache_creation_tokens: tokens } }, 0.37515],
+      [{ cache_creation_input_tokens: tokens }, 0.37515],
+      [{ prompt_tokens_details: anHour }, 0.60015],
+    ]) {
+      await answers(
+        world,
+        { content: "Hi" },
+        { finish_reason: "stop" },
+        { prompt_tokens: tokens, completion_tokens: 10, ...counts },
+      );
+      for (const stream of [false, true]) {
+        const { id } = await world.ask("/v1/messages", chat("proxied-claude", { stream, max_tokens: 99 }));
+        assert.equal((await receiptOf(world, id)).cost.total_usd, usd);
+      }
+    }
   },
 
   async "an untranslated request loses a tool's screenshot too, if its model cannot see"(world) {
