@@ -50,11 +50,11 @@ static const struct table_column columns[] = {
 	{"SPENT", NULL, COLUMN_NUMBER, 14, 0},
 	{"UNACCOUNTED", NULL, COLUMN_NUMBER, 12, 3},
 	{"LAST SEEN", "last_seen", COLUMN_TIME, 27, 4},
+	{"OTHER IDS", NULL, COLUMN_NAME, 24, 5},
 	{"NAME", "name", COLUMN_NAME, 1, 0},
-	{"OTHER IDS", NULL, COLUMN_NAME, 1, 4},
 	{0},
 };
-enum { FIRST_WINDOW_COLUMN = 5, IDS_COLUMN = 11 };
+enum { FIRST_WINDOW_COLUMN = 5, IDS_COLUMN = 10 };
 
 /* The number is followed by more JSON, which ends it. A missing one reads as 0. */
 static double number_at(const struct client *client, json_ref object, const char *path)

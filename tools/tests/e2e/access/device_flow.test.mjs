@@ -208,6 +208,7 @@ const alone = {
   },
 
   async "a sign-in spares the key that is in use"(world) {
+    await world.configure();
     const token = await signIn(world, "ivy"),
       secrets = [await login(world.nodes, token)];
     await must(use(world, secrets[0]));
