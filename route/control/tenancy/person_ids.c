@@ -1,6 +1,7 @@
 #include "route/control/tenancy/person_ids.h"
 
 #include "core/text.h"
+#include "route/control/tenancy/people.h"
 
 #include <strings.h>
 
@@ -122,6 +123,9 @@ unsigned person_claims_of_token(const struct person_ids *ids, const struct perso
 		const struct slice address = slice_of_string(shown->addresses[i]);
 
 		claim.name = shown->addresses[i];
+		if (i != SHOWN_EMAIL &&
+			shown->is_verified) /* That holds for the email, and people may choose their name. */
+			break;
 		if (person_is_address(address) && !prefix_bytes_of(ids, address) &&
 			strcasecmp(claim.name, person->user) != 0 &&
 			person_may_link(ids, person->issuer, i == SHOWN_EMAIL && shown->is_verified))
@@ -150,7 +154,24 @@ static enum claim_verdict judge_own_id(const struct person_link *link, const str
 	return !link->subject || (is_alias(link) && !is_of_subject(link, claim->subject)) ? CLAIM_TAKES : CLAIM_IDLE;
 }
 
-/* Addresses pass to new employees, so the later word of one issuer counts. Tokens tell their time only in seconds. */
+/* Whether SCIM has blocked them, or an admin has disabled them in a whole workspace. */
+static bool has_left(const struct person_ids *ids, const char *person)
+{
+	const struct people *people = container_of(ids, struct people, ids);
+	struct person_id_list list;
+	struct person_row_walk rows = {people, .ids = &list};
+
+	person_list_ids(ids, slice_of_string(person), &list);
+	for (const struct person_settings *row; (row = people_next_row(&rows));)
+		if (row->disabled && !row->team)
+			return true;
+	return scim_blocker(&people->scim, slice_of_string(person));
+}
+
+/*
+ * Addresses pass to new employees. But two accounts may also have one address, so a token takes it only from a leaver.
+ * Tokens tell their time only in seconds.
+ */
 static enum claim_verdict judge_further_id(
 	const struct person_ids *ids, const struct person_link *link, const struct person_claim *claim)
 {
@@ -161,6 +182,8 @@ static enum claim_verdict judge_further_id(
 		return CLAIM_IDLE;
 	if (!is_alias(link))
 		return !link->subject || is_of_subject(link, claim->subject) ? CLAIM_TAKES : CLAIM_IDLE;
+	if (claim->subject && (!has_left(ids, link->person) || has_left(ids, claim->person)))
+		return CLAIM_IDLE;
 	return claim->issued_ns && claim->issued_ns >= link->issued_ns &&
 			       person_is_of_issuer(ids, link->person, claim->issuer)
 		       ? CLAIM_TAKES_OVER

@@ -108,6 +108,22 @@ const opaqueIds = {
     assert.deepEqual([await idsOf(node, address), await idsOf(node, "id-cy")], [["id-cyril", address], ["id-cy"]]);
   },
 
+  async "no token takes the address of somebody who has not left"(world) {
+    const { node } = world,
+      address = "ann@example.com",
+      verified = { email_verified: true };
+    const key = await personalKey(node, await signIn(world, "id-ann", address, verified));
+    await spend(1, async () => use(node, await signIn(world, "id-ann-admin", address, verified)));
+    for (const name of [address, "free@example.com"])
+      await spend(1, async () => use(node, await signIn(world, "id-mal", "mal@example.com", { ...verified, name })));
+    assert.deepEqual(await idsOf(node, "id-mal"), ["id-mal", "mal@example.com"]);
+    await offboard(node, "id-mal");
+    await offboard(node, address);
+    assert.equal(await use(node, key), "401 invalid_api_key");
+    assert.equal(await use(node, await signIn(world, "id-mal", address)), BLOCKED);
+    assert.deepEqual(await idsOf(node, address), ["id-ann", address], "nor does a leaver's token take a leaver's");
+  },
+
   async "an unverified address links nobody, and gives no role"(world) {
     const { node } = world,
       address = "boss@example.com";
@@ -241,7 +257,11 @@ const threeNodes = {
 const roles = [{ claim: "email", value: "boss@example.com", role: "admin" }];
 
 export const suites = [
-  { name: "opaque ids", open: openWith(1, { roles, scim: { token: SCIM_TOKEN } }), tests: opaqueIds },
+  {
+    name: "opaque ids",
+    open: openWith(1, { roles, name_claim: "name", scim: { token: SCIM_TOKEN } }),
+    tests: opaqueIds,
+  },
   { name: "addresses as ids", open: openWith(1, { user_claim: "email" }), tests: addressesAsIds },
   { name: "two issuers", open: openWith(1, { user_prefix: "a:" }, { user_prefix: "b:" }), tests: twoIssuers },
   {
