@@ -200,11 +200,12 @@ static void page_settings(struct request *request)
 	const struct team_settings *team =
 		id ? tenant_index_item(request->snapshot->keys, TENANT_TEAM, slice_of_string(id)) : NULL;
 	const char *own = team ? team->agents.claude_code : NULL;
+	/* Served settings replace the machine's own policy, so the hook alone is no reason to serve any. */
 	const bool hooks = request->identifying.personal_key_id && has_fallbacks(request);
 	uint8_t sha256[SECRET_HASH_BYTES];
 	struct slice settings;
 
-	if ((!company && !own && !hooks) || !people_sign_in_to(request, request->key->workspace)) {
+	if ((!company && !own) || !people_sign_in_to(request, request->key->workspace)) {
 		page_refuse(request, 404, SLICE("settings_not_found"),
 			SLICE("No agents.claude_code is set here, or no sign-in rule leads to this key's workspace."),
 			SLICE_NONE);

@@ -1,5 +1,5 @@
 // What Claude Code after /login, and Codex with its catalog, know of their models and budgets. The gateway has the file
-// that `tollgate init` writes, with an issuer, two fallbacks and the manual's provider for ChatGPT.
+// that `tollgate init` writes, with an issuer, served settings, a fallback and the manual's provider for ChatGPT.
 import "./isolation.mjs";
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -133,7 +133,8 @@ async function configure(world) {
       .replace(/master_key: .*/, `master_key: ${MASTER_KEY}`)
       .replaceAll(/\$\{\w+_API_KEY\}/g, "made-up")
       .replace("providers:\n", `$&${chatgpt.replace("https://chatgpt.com", provider.url)}`)
-      .replace(/^models:\n( {2}- .*\n)+/m, `$&${opus}${itsModels}`) + yamlOf({ teams: [{ id: "web" }], identity })
+      .replace(/^models:\n( {2}- .*\n)+/m, `$&${opus}${itsModels}`) +
+    yamlOf({ teams: [{ id: "web" }], identity, agents: { claude_code: { promptCacheTtl: "1h" } } })
   );
 }
 

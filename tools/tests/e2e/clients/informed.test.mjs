@@ -123,14 +123,17 @@ const tests = {
   async "the served hook names a fallback that has answered, and no alias"(world) {
     const { secret } = await must(ask(world, await signIn(world, "ada"), "POST", "/v1/me/keys", { name: "laptop" }));
     const settings = (key) => ask(world, key, "GET", "/managed/settings");
-    assert.equal((await settings(secret)).status, 404);
-    await world.configure({
-      models: [
-        model("down", { upstream_model: "mock-status-503", fallback: ["spare"] }),
-        model("spare", { aliases: ["alias"] }),
-      ],
-    });
-    assert.equal((await settings((await makeKey(world, "app")).secret)).status, 404);
+    const agents = { claude_code: { promptCacheTtl: "1h" } };
+    const models = [
+      model("down", { upstream_model: "mock-status-503", fallback: ["spare"] }),
+      model("spare", { aliases: ["alias"] }),
+    ];
+    await world.configure({ models });
+    assert.equal((await settings(secret)).status, 404, "served settings would replace the machine's own policy");
+    await world.configure({ agents });
+    assert.deepEqual((await must(settings(secret))).settings, agents.claude_code);
+    await world.configure({ agents, models });
+    assert.deepEqual((await must(settings((await makeKey(world, "app")).secret))).settings, agents.claude_code);
     const [{ command }] = (await must(settings(secret))).settings.hooks.Stop[0].hooks,
       transcript_path = `${world.folder}/a transcript.jsonl`;
     const shown = async (name) => {
