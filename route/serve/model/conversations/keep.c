@@ -309,7 +309,7 @@ void keep_content(struct model_call *call)
 		content.request = call->payload.body;
 	if (has_response)
 		add_answer(call, &content);
-	if (call->base.outcome == OUTCOME_FAILED)
+	if (has_prompt && call->base.outcome == OUTCOME_FAILED) /* it may quote the prompt */
 		content.provider_message = call->base.error.provider_message;
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);

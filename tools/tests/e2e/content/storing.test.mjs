@@ -110,6 +110,20 @@ const tests = {
     );
   },
 
+  async "a provider's error, which may quote the prompt, is stored only with the prompt"(world) {
+    await world.answer(() => [400, { error: { message: "Invalid content: a salary" } }]);
+    const stored = async (name) => {
+      const body = { model: "m", messages: [{ role: "user", content: "a salary" }] },
+        { id } = await world.ask(CHAT, body, { key: secretOf(name) });
+      await receiptOf(world, id);
+      return async () => (await contentOf(world, id)).text.includes("salary");
+    };
+    const [spared, usual] = [await stored("spared"), await stored("usual")];
+    await until(usual, "the later call's content");
+    assert.equal(await spared(), false);
+    await world.answer();
+  },
+
   async "only an admin of the whole gateway decides what is stored"(world) {
     const tokenOf = async (settings) => (await world.admin("POST", "/tokens", { name: "t", ...settings })).json.secret;
     const retention = { store_prompts: true };
