@@ -128,8 +128,8 @@ static bool has_preferences(const struct routing_preferences *routing)
 		       routing->blocked_models.count || routing->fallback_chain.count);
 }
 
-/* Its guardrails and its routing cost each call time once they are given, so the row has them only if they set
- * something. */
+/* Its guardrails and its routing cost each call time once they are given, and release 0.7.0 warns of `retention`.
+ * So the row has them only if they set something. */
 static void print_team_row(const struct tenant *tenant, struct text *json)
 {
 	const struct team_settings *team = &tenant->item.team;
@@ -139,7 +139,8 @@ static void print_team_row(const struct tenant *tenant, struct text *json)
 	for (const struct schema_field *field = team_schema.fields; field < team_schema.fields + team_schema.count;
 		field++) {
 		bool is_unset = (field->offset == offsetof(struct team_settings, guardrails) && !has_guardrails) ||
-				(field->offset == offsetof(struct team_settings, routing) && !has_routing);
+				(field->offset == offsetof(struct team_settings, routing) && !has_routing) ||
+				(!strcmp(field->name, "retention") && !storing_is_given(&team->storing));
 
 		if (!is_unset || tenant->meta.unknown.path[0]) /* it may hold a setting of a newer release */
 			schema_print_stored(&(struct schema){field, 1}, team, json);

@@ -108,6 +108,19 @@ const tests = {
       assert.doesNotMatch(node.gateway.child.output(), /newer tollgate|cannot be read/);
     }
   },
+
+  // The last release warns of this setting, so this test comes last.
+  async "a team's retention outlasts a change at the last release, and can be removed"({ nodes: [node, old] }) {
+    const pick = ({ budget, retention }) => [budget.daily_usd, retention?.store_prompts ?? null];
+    await send(node, "POST", "teams", { id: "shy", budget: { daily_usd: 1 }, retention: { store_prompts: false } });
+    await expectShown([old], "teams/shy", pick, [1, null]);
+    await send(old, "PATCH", "teams/shy", { budget: { daily_usd: 2 } });
+    await expectShown([node], "teams/shy", pick, [2, false]);
+    await send(node, "PATCH", "teams/shy", { budget: { daily_usd: 3 }, retention: null });
+    await expectShown([node, old], "teams/shy", pick, [3, null]);
+    await send(old, "PATCH", "teams/shy", { budget: { daily_usd: 4 } });
+    await expectShown([node], "teams/shy", pick, [4, null]);
+  },
 };
 
 export const suites = [{ name: "last release, rows", open, tests }];
