@@ -232,6 +232,7 @@ export const people = {
   async "each of a person's two ids names the other, and People opens on the month"(tab, world) {
     await firmOf(world);
     await ownKey(world, await tokenOf(world, "twice@example.com", "billing"));
+    await admin(world, "POST", "people/id%2Ftwice@example.com/part", { id: "twice@example.com" });
     for (const id of ["twice@example.com", "not-twice@example.com"])
       await admin(world, "PATCH", `people/${id}?workspace=firm`, { budget: { monthly_usd: 9 } });
     const others = () => tab.top.getByText("may be the same person").getByRole("link");
