@@ -110,6 +110,16 @@ static void list(struct merge *merge, const char *what, const char *kind, struct
 
 /* ---- what has been shut out: these return a word for it, or NULL. `before` is NULL if the backup lacks it. ---- */
 
+/* UINT64_MAX: never. */
+static uint64_t expiry_ns(const struct tenant *tenant)
+{
+	const uint64_t wall_ns = tenant->kind == TENANT_KEY     ? tenant->item.key.expires_at_ns
+				 : tenant->kind == TENANT_TOKEN ? tenant->item.token.expires_at_ns
+								: tenant->item.personal_key.expires_at_ns;
+
+	return wall_ns ? wall_ns : UINT64_MAX;
+}
+
 static const char *judge_secret(const struct tenant *before, const struct tenant *after)
 {
 	const struct tenant_meta *was = before ? &before->meta : NULL, *is = &after->meta;
@@ -123,6 +133,8 @@ static const char *judge_secret(const struct tenant *before, const struct tenant
 	if (memcmp(was->secret_sha256, is->secret_sha256, SECRET_HASH_BYTES) != 0 ||
 		is->previous_until_ns < was->previous_until_ns)
 		return "rotated";
+	if (expiry_ns(after) < expiry_ns(before))
+		return "expires sooner";
 	return after->kind == TENANT_KEY && after->item.key.disabled && !before->item.key.disabled ? "disabled" : NULL;
 }
 

@@ -16,7 +16,7 @@ const change = (world, method, target, body) => must(admin(world, method, `/admi
 // Makes credentials and a backup, and then ends all but one of them. world.works() names those that work.
 async function prepare(world) {
   const keys = {};
-  for (const name of ["untouched", "revoked", "rotated", "disabled"])
+  for (const name of ["untouched", "revoked", "rotated", "disabled", "shortened"])
     keys[name] = await change(world, "POST", "/keys", { name });
   for (const sub of ["offboarded", "deactivated", "signed-out"]) {
     const token = await world.issuer.token({ sub });
@@ -32,6 +32,9 @@ async function prepare(world) {
   keys["rotated's new"] = await change(world, "POST", `/keys/${keys.rotated.id}/rotate`, {});
   await change(world, "PATCH", `/keys/${keys.rotated.id}`, { previous_secret_until: null });
   await change(world, "PATCH", `/keys/${keys.disabled.id}`, { disabled: true });
+  await change(world, "PATCH", `/keys/${keys.shortened.id}`, {
+    expires_at: new Date(Date.now() + 86400000).toISOString(),
+  });
   const { id } = (await change(world, "GET", "/keys")).data.find(({ name }) => name === "declared");
   await change(world, "DELETE", `/keys/${id}`);
   await change(world, "DELETE", `/tokens/${token.id}`);
@@ -74,7 +77,7 @@ async function restore(world, name, ...options) {
   return { stdout, works };
 }
 
-const LEFT = ["untouched", "signed-out's sign-in", "rotated's new"];
+const LEFT = ["untouched", "shortened", "signed-out's sign-in", "rotated's new"];
 
 const tests = {
   async "it keeps and lists what a running gateway has ended since, and nothing else"(world) {
@@ -85,6 +88,7 @@ const tests = {
       /revoked: key \w+ "revoked"/,
       /rotated: key \w+ "rotated"/,
       /disabled: key \w+ "disabled"/,
+      /expires sooner: key \w+ "shortened"/,
       /revoked: token \w+ "deleted"/,
       /revoked: personal_key \w+ "signed-out"/,
       /disabled: person \w+ "offboarded"/,
@@ -98,7 +102,7 @@ const tests = {
     assert.deepEqual((await restore(world, "stopped")).works, LEFT);
     const { stdout, works } = await restore(world, "undone", "--undo-revocations");
     assert.match(stdout, UNDONE);
-    assert.equal(works.length, 12);
+    assert.equal(works.length, 13);
   },
 
   async "it says so if that store is gone or is a new one, and can be told where it is"(world) {
@@ -111,7 +115,7 @@ const tests = {
     assert.match(fresh.stdout, /does not go back to this backup/);
     for (const { stdout, works } of [gone, fresh]) {
       assert.match(stdout, UNDONE);
-      assert.equal(works.length, 12);
+      assert.equal(works.length, 13);
     }
     assert.deepEqual((await restore(world, "moved", "--replaces", moved)).works, LEFT);
     const words = ["restore", `${world.folder}/backups`, "-d", `${world.folder}/wrong`, "--replaces", `${moved}-x`];
