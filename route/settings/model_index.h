@@ -69,10 +69,11 @@ bool model_globs_cover_any(
 	const struct model_index *index, const struct strings *globs, const struct model_settings *model);
 
 /*
- * The same for a call that a receipt tells of, by its model's id and its provider. The model may be gone, and then the
- * id is its only name. With an empty `provider`, `id` may be any name at a provider.
+ * Whether an entry covers a call by what it was sent to, as a receipt has that. Each name may be empty. The model may
+ * be gone, or have other deployments by now, which say nothing of this call.
  */
-bool model_entry_covers_id(const struct model_index *index, const char *entry, struct slice id, struct slice provider);
+bool model_entry_covers_call(const struct model_index *index, const char *entry, struct slice id, struct slice provider,
+	struct slice upstream_model);
 
 /* Whether the credential is enabled and its `models` include this model. */
 bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,

@@ -198,26 +198,43 @@ bool model_entry_covers(const struct model_index *index, const char *entry, cons
 	return false;
 }
 
-bool model_entry_covers_id(const struct model_index *index, const char *entry, struct slice id, struct slice provider)
+/* A name that is too long becomes empty. */
+static char *copy_of(struct slice name, char memory[static MODEL_NAME_BYTES_MAX + 1])
+{
+	struct text text = text_over(memory, MODEL_NAME_BYTES_MAX);
+
+	if (name.size && name.size <= MODEL_NAME_BYTES_MAX)
+		text_add(&text, name);
+	memory[text.size] = '\0';
+	return memory;
+}
+
+static bool matches_told(const struct strings *entries, struct slice provider, struct slice name)
+{
+	char memory[2][MODEL_NAME_BYTES_MAX + 1];
+	const char *at = copy_of(provider, memory[0]), *whole = copy_of(name, memory[1]);
+
+	return *whole &&
+	       (matches_spelling(entries, at, whole) || matches_spelling(entries, at, model_name_unprefixed(whole)));
+}
+
+bool model_entry_covers_call(const struct model_index *index, const char *entry, struct slice id, struct slice provider,
+	struct slice upstream_model)
 {
 	const struct settings *settings = model_index_settings(index);
-	const struct model_settings *model = provider.size ? model_index_find_exactly(index, id) : NULL;
-	char name[MODEL_NAME_BYTES_MAX + 1] = {0}, *only = (char *)(uintptr_t)entry;
-	bool is_there = false;
+	const struct model_settings *model = id.size ? model_index_find_exactly(index, id) : NULL;
+	char *only = (char *)(uintptr_t)entry;
+	const struct strings entries = {.count = 1, .list = &only};
 
 	for (unsigned i = 0; model && i < model->deployment_count; i++) {
-		if (!slice_equal(provider, slice_of_string(settings->providers[model->deployments[i].provider].name)))
-			continue;
-		if (model_entry_covers(index, entry, model, &model->deployments[i]))
-			return true;
-		is_there = true;
+		const struct deployment_settings *deployment = &model->deployments[i];
+
+		if (slice_equal(provider, slice_of_string(settings->providers[deployment->provider].name)) &&
+			slice_equal(upstream_model, slice_of_string(deployment->upstream_model)))
+			return model_entry_covers(index, entry, model, deployment);
 	}
-	if (model)
-		return !is_there && model_entry_covers(index, entry, model, NULL);
-	if (id.size && id.size < sizeof(name))
-		memcpy(name, id.data, id.size);
-	return glob_match(entry, id) ||
-	       matches_spelling(&(struct strings){.count = 1, .list = &only}, "", model_name_unprefixed(name));
+	return (model && matches_model(&entries, model)) || matches_told(&entries, SLICE_NONE, id) ||
+	       matches_told(&entries, provider, upstream_model);
 }
 
 bool model_entry_is_idle(const struct model_index *index, const char *entry)

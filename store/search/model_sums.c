@@ -2,6 +2,7 @@
 
 #include "core/array.h"
 #include "core/clock.h"
+#include "store/charges.h"
 #include "store/search/search.h"
 #include "store/search/summaries.h"
 #include "store/store_internal.h"
@@ -28,11 +29,15 @@ struct model_sums {
 	int error;
 	bool has_summaries;
 	uint64_t last_block;        /* that is summed */
-	struct names names, models; /* a model is its id, NUL and a provider */
-	uint32_t *latest;           /* by a name's number minus one: the number of its latest sum */
-	enum verdict *verdicts;     /* by a model's number minus one, during model_sums_nusd() */
-	struct model_sum *sums;     /* by their number minus one */
-	size_t latest_capacity, verdict_capacity, sum_capacity;
+	struct names names, models; /* a model is its id, NUL, a provider, NUL and the hash of its upstream name */
+	struct names upstreams;
+	uint32_t *latest; /* by a name's number minus one: the number of its latest sum */
+	struct summed_model {
+		uint32_t upstream;    /* its number */
+		enum verdict verdict; /* during model_sums_nusd() */
+	} *known;                     /* by a model's number minus one */
+	struct model_sum *sums;       /* by their number minus one */
+	size_t latest_capacity, known_capacity, sum_capacity;
 	uint32_t sum_count;
 	struct store_query query;
 	char workspace[];
@@ -57,7 +62,8 @@ void model_sums_close(struct model_sums *sums)
 	names_clear(&sums->names);
 	names_clear(&sums->models);
 	free(sums->latest);
-	free(sums->verdicts);
+	names_clear(&sums->upstreams);
+	free(sums->known);
 	free(sums->sums);
 	free(sums);
 }
@@ -93,27 +99,78 @@ struct spend {
 	struct slice name, model, provider;
 	uint64_t wall_ns;
 	int64_t nusd;
+	struct kv *kv;  /* null: it has no receipt */
+	uint64_t place; /* of its receipt */
+	uint16_t upstream_hash;
 };
+
+struct upstream_search {
+	struct names *upstreams;
+	uint16_t hash;
+};
+
+static int add_upstream(void *context, const struct receipt *part, bool)
+{
+	const struct upstream_search *search = context;
+
+	return segment_hash_upstream(part->upstream_model) == search->hash
+		       ? names_add(search->upstreams, part->upstream_model)
+		       : 0;
+}
+
+/* Returns the number of the upstream name, 0 if the receipt has just expired, or -errno. */
+static int read_upstream(struct model_sums *sums, const struct spend *spend)
+{
+	const uint16_t index = (uint16_t)spend->place;
+	struct block_view view;
+	struct receipt receipt;
+	struct kv_row row;
+	int rc = spend->kv ? block_get(spend->kv, spend->place >> PLACE_INDEX_BITS, &row) : -ENOENT;
+
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	if (block_view_open(&view, row.value) == 0 && index < view.count && block_read_receipt(&view, index, &receipt))
+		rc = charges_each(
+			&receipt, add_upstream, &(struct upstream_search){&sums->upstreams, spend->upstream_hash});
+	kv_row_fini(&row);
+	return rc;
+}
+
+/* Returns its number, or -errno. A model's upstream name may have changed, so its first receipt is read for that. */
+static int add_model(struct model_sums *sums, const struct spend *spend)
+{
+	LOCAL_TEXT(key, 3 * DIMENSION_VALUE_BYTES);
+	uint32_t number;
+	int upstream;
+
+	text_append(&key, spend->model, SLICE("\0"), spend->provider, SLICE("\0"),
+		slice_of(&spend->upstream_hash, sizeof(spend->upstream_hash)));
+	number = names_find(&sums->models, text_slice(&key));
+	if (number)
+		return (int)number;
+	upstream = read_upstream(sums, spend);
+	if (upstream < 0)
+		return upstream;
+	if (!ARRAY_RESERVE(sums->known, sums->known_capacity, sums->models.count + 1))
+		return -ENOMEM;
+	sums->known[sums->models.count].upstream = (uint32_t)upstream;
+	return names_add(&sums->models, text_slice(&key));
+}
 
 static int add(struct model_sums *sums, struct spend spend)
 {
 	const uint32_t name_count = sums->names.count;
-	LOCAL_TEXT(both, 2 * DIMENSION_VALUE_BYTES);
 	int name, model;
 
 	if (!spend.name.size || !spend.model.size)
 		return 0;
-	if (!ARRAY_RESERVE(sums->latest, sums->latest_capacity, name_count + 1) ||
-		!ARRAY_RESERVE(sums->verdicts, sums->verdict_capacity, sums->models.count + 1))
+	if (!ARRAY_RESERVE(sums->latest, sums->latest_capacity, name_count + 1))
 		return -ENOMEM;
 	sums->latest[name_count] = 0;
-	text_add(&both, spend.model);
-	text_char(&both, '\0');
-	text_add(&both, spend.provider);
 	name = names_add(&sums->names, spend.name);
-	model = names_add(&sums->models, text_slice(&both));
-	if (name < 0 || model < 0)
-		return -ENOMEM;
+	model = name < 0 ? name : add_model(sums, &spend);
+	if (model < 0)
+		return model;
 	return add_sum(sums, &sums->latest[name - 1],
 		(struct model_sum){0, (uint32_t)model, (uint32_t)(spend.wall_ns / SUMMED_NS), spend.nusd});
 }
@@ -127,7 +184,7 @@ static int add_summary(void *context, const struct summary *summary)
 	if (!slice_equal(values[DIMENSION_WORKSPACE], sums->query.filter.equals[DIMENSION_WORKSPACE]))
 		return 0;
 	return add(sums, (struct spend){values[sums->by], values[DIMENSION_MODEL], values[DIMENSION_PROVIDER],
-				 summary->first_ns, summary->sum.counter.spend_nusd});
+				 summary->first_ns, summary->sum.counter.spend_nusd, nullptr, 0, 0});
 }
 
 /* The summaries come first, so that a receipt which expires meanwhile does not count twice. */
@@ -163,13 +220,15 @@ static int take(struct search *search)
 	const struct column *name = search_column(search, sums->by), *model = search_column(search, DIMENSION_MODEL),
 			    *provider = search_column(search, DIMENSION_PROVIDER),
 			    *wall = search_column(search, COLUMN_WALL_NS), *place = search_column(search, COLUMN_PLACE),
-			    *cost = search_column(search, COLUMN_COST_NUSD);
+			    *cost = search_column(search, COLUMN_COST_NUSD),
+			    *upstream = search_column(search, COLUMN_UPSTREAM_MODEL);
 	int rc = search->error;
 
 	for (size_t row = 0; rc == 0 && row < search->segment.rows; row++)
 		if (search->matches[row] && place->values[row] >> PLACE_INDEX_BITS > search->floor)
 			rc = add(sums, (struct spend){name_in(name, row), name_in(model, row), name_in(provider, row),
-					       wall->values[row], (int64_t)cost->values[row]});
+					       wall->values[row], (int64_t)cost->values[row], search->kv,
+					       place->values[row], (uint16_t)upstream->values[row]});
 	return rc;
 }
 
@@ -202,19 +261,23 @@ int64_t model_sums_nusd(struct model_sums *sums, struct slice name, uint64_t sin
 
 	if (!number)
 		return 0;
-	memset(sums->verdicts, NOT_ASKED, sums->models.count);
+	for (uint32_t i = 0; i < sums->models.count; i++)
+		sums->known[i].verdict = NOT_ASKED;
 	for (uint32_t at = sums->latest[number - 1]; at; at = sums->sums[at - 1].earlier) {
 		const struct model_sum *sum = &sums->sums[at - 1];
-		enum verdict *verdict = &sums->verdicts[sum->model - 1];
+		struct summed_model *known = &sums->known[sum->model - 1];
 
 		if (sum->quarter < since_ns / SUMMED_NS || sum->quarter >= until_ns / SUMMED_NS)
 			continue;
-		if (*verdict == NOT_ASKED) {
-			struct slice provider = names_at(&sums->models, sum->model), model = slice_cut(&provider, '\0');
+		if (known->verdict == NOT_ASKED) {
+			struct slice key = names_at(&sums->models, sum->model);
+			const struct slice model = slice_cut(&key, '\0'), provider = slice_cut(&key, '\0');
 
-			*verdict = covers(context, model, provider) ? COVERED : NOT_COVERED;
+			known->verdict = covers(context, model, provider, names_at(&sums->upstreams, known->upstream))
+						 ? COVERED
+						 : NOT_COVERED;
 		}
-		if (*verdict == COVERED)
+		if (known->verdict == COVERED)
 			nusd = sum_of(nusd, sum->nusd);
 	}
 	return nusd;

@@ -19,7 +19,9 @@ int model_sums_update(struct model_sums *sums, const struct store *store);
 struct kv;
 int model_sums_read(struct model_sums *sums, struct kv *kv); /* the same, from a store's database */
 
-typedef bool model_sums_covers(const void *context, struct slice model, struct slice provider);
+/* `upstream_model` is empty for calls whose receipts have expired. */
+typedef bool model_sums_covers(
+	const void *context, struct slice model, struct slice provider, struct slice upstream_model);
 
 /* The spend of `name` on the covered models in [since_ns, until_ns). Both times are whole quarters of an hour. */
 int64_t model_sums_nusd(struct model_sums *sums, struct slice name, uint64_t since_ns, uint64_t until_ns,

@@ -60,6 +60,11 @@ uint64_t segment_hash_id(struct slice external_id)
 	return external_id.size ? hash_name(COLUMN_EXTERNAL_ID, external_id) : 0;
 }
 
+uint16_t segment_hash_upstream(struct slice upstream_model)
+{
+	return upstream_model.size ? (uint16_t)hash_name(COLUMN_UPSTREAM_MODEL, upstream_model) : 0;
+}
+
 /* ---- reading ---- */
 
 void segment_seek(struct kv_walk *walk, uint64_t block)

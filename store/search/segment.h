@@ -30,7 +30,8 @@ enum {
 	NAMED_COLUMNS = DIMENSION_TAG + RECEIPT_TAGS_MAX,
 	COLUMN_WALL_NS = NAMED_COLUMNS,
 	COLUMN_PLACE,
-	COLUMN_EXTERNAL_ID, /* segment_hash_id(), so that a long id is not stored twice */
+	COLUMN_EXTERNAL_ID,    /* segment_hash_id(), so that a long id is not stored twice */
+	COLUMN_UPSTREAM_MODEL, /* segment_hash_upstream(), which only has to tell one model's names apart */
 	COLUMN_LATENCY_MS,
 	COLUMN_FIRST_TOKEN, /* its milliseconds plus one; 0: there was none */
 	COLUMN_CACHED_TOKENS,
@@ -58,6 +59,8 @@ struct column {
 	struct slice names[SEGMENT_ROWS_MAX + 1];
 	uint64_t values[SEGMENT_ROWS_MAX];
 };
+
+uint16_t segment_hash_upstream(struct slice upstream_model);
 
 /* These seek in KV_INDEX: to the first segment that ends at or after `block`, or the last that ends at or before it. */
 void segment_seek(struct kv_walk *walk, uint64_t block);

@@ -87,6 +87,7 @@ static int add_row(void *context, const struct receipt *receipt, bool is_last)
 	builder->values[COLUMN_UNPRICED_CALLS][row] = receipt->cost_incomplete ? charges_unpriced_count(receipt) : 0;
 	builder->values[COLUMN_OTHERS_NUSD][row] = (uint64_t)adding->whole_nusd - (uint64_t)receipt_total_nusd(receipt);
 	builder->values[COLUMN_EXTERNAL_ID][row] = segment_hash_id(receipt->external_id);
+	builder->values[COLUMN_UPSTREAM_MODEL][row] = segment_hash_upstream(receipt->upstream_model);
 	builder->values[COLUMN_LATENCY_MS][row] = receipt->latency_ns / NS_PER_MS;
 	builder->values[COLUMN_FIRST_TOKEN][row] = receipt->ttft_ns ? receipt->ttft_ns / NS_PER_MS + 1 : 0;
 	builder->values[COLUMN_CACHED_TOKENS][row] = receipt->cached_tokens;

@@ -67,11 +67,11 @@ struct entry_in_index {
 	const char *match;
 };
 
-static bool covers(const void *context, struct slice model, struct slice provider)
+static bool covers(const void *context, struct slice model, struct slice provider, struct slice upstream_model)
 {
 	const struct entry_in_index *entry = context;
 
-	return model_entry_covers_id(entry->index, entry->match, model, provider);
+	return model_entry_covers_call(entry->index, entry->match, model, provider, upstream_model);
 }
 
 /* What could be read of damaged receipts still counts. */

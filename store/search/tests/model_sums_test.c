@@ -20,9 +20,10 @@ constexpr uint64_t SINCE_NS = (FIRST_DAY + 1) * NS_PER_DAY + 900 * NS_PER_S, UNT
 
 static const struct slice teams[TEAMS] = {SLICE_INIT("red"), SLICE_INIT("green"), SLICE_INIT("blue")};
 
-static bool covers(const void *, struct slice model, struct slice provider)
+static bool covers(const void *, struct slice model, struct slice provider, struct slice upstream_model)
 {
-	return slice_equal(model, SLICE("big")) && slice_equal(provider, SLICE("p"));
+	return slice_equal(model, SLICE("big")) && slice_equal(provider, SLICE("p")) &&
+	       slice_equal(upstream_model, SLICE("opus"));
 }
 
 /* Calls end out of order. */
@@ -37,8 +38,9 @@ static void append(struct journal *journal, uint64_t n, int64_t expected_nusd[st
 	receipt.team = teams[n % TEAMS];
 	receipt.model = n % 5 < 3 ? SLICE("big") : SLICE("small");
 	receipt.provider = n % 7 ? SLICE("p") : SLICE("q");
-	if (n % 11 && covers(nullptr, receipt.model, receipt.provider) && receipt.wall_ns >= SINCE_NS &&
-		receipt.wall_ns < UNTIL_NS)
+	receipt.upstream_model = n % 13 ? SLICE("opus") : SLICE("sonnet");
+	if (n % 11 && covers(nullptr, receipt.model, receipt.provider, receipt.upstream_model) &&
+		receipt.wall_ns >= SINCE_NS && receipt.wall_ns < UNTIL_NS)
 		expected_nusd[n % TEAMS] += receipt_total_nusd(&receipt);
 	journal_append(journal, (size_t)receipt_encode(&receipt, room, RECEIPT_BYTES_MAX));
 }

@@ -2,7 +2,8 @@
 // renamed, and through a shared front end.
 import assert from "node:assert/strict";
 import { TOKENS_A_USD, served, tokensOf, useUp, withMoney } from "../support/cluster_money.mjs";
-import { until } from "../support/harness.mjs";
+import { chat, until } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
 
 const FRONT = "front-key",
   LAB = "lab-key";
@@ -106,7 +107,30 @@ const tests = {
   },
 };
 
+const POINTED = `log: { access: false }
+providers: [{ name: p, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ api_key: sk-p }] }]
+models: [{ id: smart, provider: p, upstream_model: sonnet, price: { input: 0, output: 1000 } }]
+keys:
+  - name: app
+    secret: ${LAB}
+    budget: { models: [{ match: "*opus*", monthly_usd: 1 }, { match: "*sonnet*", monthly_usd: 1 }] }
+`;
+
+const pointed = {
+  async "earlier calls count for what served them, and not for what their model has become"(world) {
+    for (let i = 0; i < 3; i++) await world.ask("/v1/chat/completions", chat("smart", { max_tokens: 1 }), { key: LAB });
+    await world.stop();
+    await world.start(world.config.replace("model: sonnet", "model: opus").replace("*sonnet*", "son*"));
+    const { data } = (await world.admin("GET", "/budgets")).json;
+    assert.deepEqual(
+      ["*opus*", "son*"].map((match) => data.find((row) => row.match === match).spent_usd),
+      [0, 0.003],
+    );
+  },
+};
+
 export const suites = [
+  { name: "a model that is pointed elsewhere", open: (build) => openScripted(build, POINTED), tests: pointed },
   { name: "model budgets' earlier spend", open: open({ nodes: 1, shards: 2, cluster: { enabled: false } }), tests },
   { name: "model budgets' earlier spend on three nodes", open: open({ nodes: 3, shards: 1 }), tests },
 ];
