@@ -278,14 +278,12 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 		settings_changes(
 			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
 	past = in_force_past_take(node);
+	node_memory_set_limit(node, host_memory_bytes(settings));
 	if ((!is_edit || may_apply_edit(config, node, &past, settings, why)) &&
 		node_memory_admit_reload(node,
 			!is_edit || is_forced(config) || may_be_urgent(node_settings(node), settings), why,
 			sizeof(why))) {
-		node_memory_set_limit(node, host_memory_bytes(settings));
 		rc = make_current(node, settings, why, sizeof(why));
-		if (rc < 0)
-			node_memory_set_limit(node, host_memory_bytes(node_settings(node)));
 	} else {
 		settings_free(settings);
 		rc = -EINVAL;
@@ -295,6 +293,7 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 	in_force_past_fini(&past);
 	if (rc < 0) {
 		config->format = node_settings(node)->log.format;
+		node_memory_set_limit(node, host_memory_bytes(node_settings(node)));
 		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s", why);
 		snprintf(config->first_error, sizeof(config->first_error), "%.511s", why);
 		if (config->job)
