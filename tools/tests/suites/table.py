@@ -17,6 +17,8 @@ ALONE = "neighbours/neighbours operations/overload routing/shares"
 # Files of make test-real. An engine takes all cores. The others drive Chromium, and most of them share Keycloak's folder.
 REAL_ENGINES = "engines queue"
 REAL_BROWSERS = "accounts agent_sign_in first_morning keycloak mcp people"
+# How many new seeds the gate gives each part of the search over features.
+NEW_SEEDS_OF_LAWS = {"laws/histories": 100, "laws/restrictions": 10, "laws/edits": 3}
 # These use Python's SDKs, its terminal emulator or promtool. tools/tests/python refuses to run for any other file.
 NEED_PYTHON = """
     clients/batches_python clients/gemini_python clients/gemini_readme clients/long_answers_python clients/more_routes
@@ -105,6 +107,13 @@ class Table:
         long_days = ("working_day/whole", "working_day/guarded")
         return [job for job in self.files() if builds.LAST_RELEASE not in job.needs and job.name not in long_days]
 
+    def new_seeds_of_laws(self) -> Iterator[Job]:
+        start = simulations.exploring_start()
+        for name, count in NEW_SEEDS_OF_LAWS.items():
+            job = self.file(name)
+            seeds = ["env", f"LAW_SEEDS={start + 1}-{start + count}", "E2E_TIMEOUT_MS=3600000"]
+            yield replace(job, name=f"{name}, new seeds", command=[*seeds, *job.command])
+
     def simulations(self) -> Iterator[Job]:
         if not Path(self.build, ".config").exists():
             lines_of(*self.make, "defconfig")
@@ -130,7 +139,7 @@ class Table:
 
     def suites(self) -> list[Job]:
         """The jobs of make test and make test-long."""
-        return [*self.checks(), *self.unit_tests(), *self.simulations(), *self.files(), *self.other_suites()]
+        return [*self.checks(), *self.unit_tests(), *self.simulations(), *self.files(), *self.new_seeds_of_laws(), *self.other_suites()]
 
     def sanitizers(self) -> Iterator[Job]:
         """The jobs of make test-sanitizers, which has builds of its own."""
