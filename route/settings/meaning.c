@@ -110,7 +110,8 @@ static uint64_t hash_table(const struct schema *schema, uint64_t hash)
 bool settings_section_is_own(struct slice section)
 {
 	static const char *const own[] = {"listen", "admin", "data_dir", "disk_reserve_bytes", "durability", "region",
-		"memory_limit_bytes", "shards", "io", "log", "proxy", "alerts", "telemetry", "receipt_sinks", "cluster", NULL};
+		"memory_limit_bytes", "shards", "io", "log", "proxy", "alerts", "telemetry", "receipt_sinks", "cluster",
+		NULL};
 
 	return slice_is_among(section, own);
 }

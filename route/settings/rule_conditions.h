@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+struct model_index;
+
 enum { DAY_MINUTES = 24 * 60, RULE_PLACES = 10000 /* one for each hundredth of a percent */ };
 
 /* The values that a comparison accepts; none if least > most. */

@@ -2,9 +2,12 @@
 
 #include "core/nearest.h"
 #include "route/control/tenancy/bounds.h"
+#include "route/serve/request/parameters.h"
+#include "route/serve/request/respond.h"
 #include "route/settings/model_index.h"
 
-constexpr size_t MODEL_NAMES_BYTES = 8192, WARNING_BYTES = 512;
+constexpr size_t MODEL_NAMES_BYTES = 8192;
+constexpr size_t WARNING_BYTES = 512;
 
 /* Receipts have a model's id, but the given name may have been that id once. */
 static bool resolve_served(struct request *request, struct receipt_filter *filter)

@@ -1,5 +1,6 @@
 #include "route/control/tenancy/person_ids.h"
 
+#include "core/list.h"
 #include "core/text.h"
 #include "route/control/tenancy/people.h"
 

@@ -36,7 +36,7 @@ const char *user_of_id(const struct limit_book *book, const char *id, char memor
 	if (strchr(id, '@')) {
 		size_t at = 0;
 
-		for (; id[at] && at < NAME_BYTES_MAX - 1; at++)
+		for (; at < NAME_BYTES_MAX - 1 && id[at]; at++)
 			memory[at] = (char)tolower((unsigned char)id[at]);
 		memory[at] = '\0';
 		id = trie_find(&book->user_spend.linked, slice_of_string(id)) ? id : memory;

@@ -172,7 +172,9 @@ static __attribute__((noinline)) void choose_admitting_team(struct request *requ
 		person.key_rule = rule;
 		person.key_id = rule->key_id;
 		request->token_fault = request_set_person(request, &person) ? TOKEN_GOOD : TOKEN_BUSY;
-		request->caller = request->token_fault ? (struct caller){0} : caller;
+		request->caller = (struct caller){0};
+		if (!request->token_fault)
+			request->caller = caller;
 		return;
 	}
 }

@@ -14,9 +14,12 @@
 
 #include <cmocka.h>
 
-constexpr unsigned TEAMS = 3, ROUNDS = 6, ROUND_RECEIPTS = SEGMENT_ROWS / 2 + 300;
+constexpr unsigned TEAMS = 3;
+constexpr unsigned ROUNDS = 6;
+constexpr unsigned ROUND_RECEIPTS = SEGMENT_ROWS / 2 + 300;
 constexpr uint64_t FIRST_DAY = TEST_FIRST_S * NS_PER_S / NS_PER_DAY;
-constexpr uint64_t SINCE_NS = (FIRST_DAY + 1) * NS_PER_DAY + 900 * NS_PER_S, UNTIL_NS = (FIRST_DAY + 4) * NS_PER_DAY;
+constexpr uint64_t SINCE_NS = (FIRST_DAY + 1) * NS_PER_DAY + 900 * NS_PER_S;
+constexpr uint64_t UNTIL_NS = (FIRST_DAY + 4) * NS_PER_DAY;
 
 static const struct slice teams[TEAMS] = {SLICE_INIT("red"), SLICE_INIT("green"), SLICE_INIT("blue")};
 

@@ -265,7 +265,7 @@ static int read_override(const struct merge *merge, struct kv *kv, struct slice 
 static int merge_override(void *context, struct slice id, struct slice)
 {
 	struct merge *merge = context;
-	struct tenant_override before, after;
+	struct tenant_override before, after = {};
 	int rc = read_override(merge, merge->restored, id, &before);
 
 	if (rc == 0)

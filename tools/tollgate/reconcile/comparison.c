@@ -54,7 +54,7 @@ const char *comparison_day_text(const struct comparison *c, uint32_t index, char
 struct utc_days comparison_utc_days(const struct comparison *c)
 {
 	const uint64_t last_day = (edges_day_start_ns(&c->zone, c->first_day + c->day_count) - 1) / NS_PER_DAY;
-	struct utc_days days;
+	struct utc_days days = {};
 
 	day_text(edges_day_start_ns(&c->zone, c->first_day) / NS_PER_DAY, days.first);
 	day_text(last_day, days.last);

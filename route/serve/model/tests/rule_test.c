@@ -10,7 +10,8 @@
 
 #define USD(amount) ((int64_t)((amount) * 1e9 + 0.5))
 
-constexpr int64_t INPUT_NUSD = 5000, OUTPUT_NUSD = 30000;
+constexpr int64_t INPUT_NUSD = 5000;
+constexpr int64_t OUTPUT_NUSD = 30000;
 
 struct request_shape {
 	uint64_t likely_prompt_tokens, bound_prompt_tokens, least_tokens, whole_tokens;
