@@ -135,7 +135,7 @@ static int add_attempt(void *summaries, const struct receipt *receipt, bool is_l
 {
 	uint32_t day = (uint32_t)(receipt->wall_ns / NS_PER_DAY);
 	uint8_t quarter = borders_month(day) ? (uint8_t)(receipt->wall_ns % NS_PER_DAY / QUARTER_NS) : WHOLE_DAY;
-	enum dimension parts[NAME_PARTS + RECEIPT_TAGS_MAX];
+	enum dimension parts[NAME_PARTS + RECEIPT_TAGS_MAX] = {};
 
 	for (unsigned i = 0; i < NAME_PARTS + receipt->tag_count; i++)
 		parts[i] = i < NAME_PARTS ? name_parts[i] : DIMENSION_TAG + i - NAME_PARTS;
