@@ -492,7 +492,7 @@ const failures = {
   async "a relayed call ends with its client, and a killed old process frees no money"(world) {
     const old = await world.start({ shards: 1, more: "reservations: worst_case" }),
       agent = new http.Agent({ keepAlive: true });
-    const { secret: key } = await newKey(world, { budget: { monthly_usd: 1 } });
+    const { id, secret: key } = await newKey(world, { budget: { monthly_usd: 1 } });
     await world.hold({ max_tokens: 600 }, { key });
     await world.call("/readyz", undefined, { agent });
     await world.upgrade();
@@ -505,7 +505,10 @@ const failures = {
     assert.notEqual(await world.statusOrWait(chat("m", { max_tokens: 401 }), { key }), 200);
     await world.stop();
     await world.start({ shards: 1, more: "reservations: worst_case" });
-    assert.match((await world.admin("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="key"\} 0.6$/m);
+    // The interrupted call's receipt has output for the time that it ran, and the rest of its reservation is held.
+    const { spent_usd } = (await world.admin("/admin/budgets")).json.data.find((row) => row.id === id),
+      [, held] = (await world.admin("/metrics")).text.match(/^tollgate_budget_unaccounted_usd\{scope="key"\} (.*)$/m);
+    assert.equal((spent_usd + Number(held)).toFixed(4), "0.6000", `${spent_usd} are spent, and ${held} held`);
   },
 
   async "either side is killed at any moment: every answered call has one receipt"(world) {
