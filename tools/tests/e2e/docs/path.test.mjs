@@ -164,7 +164,7 @@ const tests = {
   "where-settings-live.md has the sections that stay a node's own"() {
     assert.deepEqual(
       captures(read("docs/where-settings-live.md").match(/own sections: [^|]*/)[0], /`(\w+)`/g).sort(),
-      captures(read("tools/tollgate/config/parts.c").match(/own\[\] = [^;]*/)[0], /"(\w+)"/g).sort(),
+      captures(read("route/settings/meaning.c").match(/own\[\] = [^;]*/)[0], /"(\w+)"/g).sort(),
     );
   },
 };
