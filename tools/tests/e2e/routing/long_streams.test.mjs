@@ -148,12 +148,13 @@ const tests = {
   },
 
   async "reading on ends a minute after the last word or after an hour, and opens no breaker"(world) {
+    const messages = [{ role: "user", content: "word ".repeat(8000) }]; // Its count is worth far more than these words.
     for (const [finish, pauses, seconds] of [
       ["stop", 1, 61],
       [null, 7, 540],
     ]) {
       const leaving = new AbortController(),
-        call = await begin(world, chat("thinker"), { signal: leaving.signal });
+        call = await begin(world, chat("thinker", { messages }), { signal: leaving.signal });
       await call.say(chunk({ content: "word" }, finish));
       leaving.abort();
       await assert.rejects(call.ended);

@@ -334,8 +334,10 @@ export const PROMISES = {
 
 // budgets_end.mjs has those of the other mode.
 export const WORST_CASE_PROMISES = {
-  *"nothing is unaccounted"(_, through) {
-    for (const { name, heldUsd } of rowsOf(through)) if (heldUsd !== 0) yield `${name}: ${usd(heldUsd)}`;
+  *"only what cut attempts can have cost is unaccounted"(_, through) {
+    for (const { name, lines, heldUsd } of rowsOf(through))
+      if (!(heldUsd <= sum(lines, mayHoldUsd)))
+        yield `${name}: ${usd(heldUsd)}, where ${usd(sum(lines, mayHoldUsd))} are allowed`;
   },
   *"nobody is billed beyond their budget"(_, through) {
     for (const [person, lines] of linesByPerson(through))
