@@ -30,8 +30,10 @@ void bound_sums_free_if_idle(struct bound_sums *sums, uint64_t now_ns)
 {
 	if (pthread_mutex_trylock(&sums->lock) != 0)
 		return;
-	if (sums->by_scope.count && now_ns > sums->asked_ns + SUMS_IDLE_NS)
+	if (now_ns > sums->asked_ns + SUMS_IDLE_NS) {
 		forget(sums);
+		sums->asked_ns = 0;
+	}
 	pthread_mutex_unlock(&sums->lock);
 }
 

@@ -17,9 +17,9 @@ struct limit_entry;
 /* The sums that were lately asked for. */
 struct bound_sums {
 	pthread_mutex_t lock;
-	struct trie by_scope; /* by workspace and kind of scope */
-	uint32_t day;         /* on which they were made */
-	uint64_t asked_ns;    /* monotonic */
+	struct trie by_scope;      /* by workspace and kind of scope */
+	uint32_t day;              /* on which they were made */
+	_Atomic uint64_t asked_ns; /* monotonic; 0: there are none, which an idle tick reads without the lock */
 };
 
 void bound_sums_init(struct bound_sums *sums);

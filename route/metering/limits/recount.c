@@ -184,5 +184,6 @@ void limit_recount(const struct limit_binder *binder, struct shard *thread)
 	follow_clock(binder->book, binder->settings, binder->store);
 	if (binder->book->recounts.count)
 		recount_some(binder);
-	bound_sums_free_if_idle(&binder->book->bound_sums, binder->book->recounts.time.now_ns);
+	if (binder->book->bound_sums.asked_ns)
+		bound_sums_free_if_idle(&binder->book->bound_sums, binder->book->recounts.time.now_ns);
 }
