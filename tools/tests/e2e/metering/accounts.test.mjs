@@ -92,10 +92,11 @@ const tests = {
       const calls = sent.filter(({ account }) => pattern.test(account));
       assert.equal((await get(`receipts?credential=${wanted}`)).json.data.length, calls.length);
       assert.equal(rowsOf(await command("receipts", "--credential", wanted, "--format", "csv")).length, calls.length);
-      const options = ["--by", "model", "--credential", wanted, "--requested-model", "nickname", "--json"];
-      assert.equal(
-        JSON.parse(await command("spend", ...options)).total.spend_usd,
-        calls.filter(({ model }) => model === "nickname").length,
+      // The filter takes the model under both its names, and the rows keep them apart.
+      const options = ["--by", "requested_model", "--credential", wanted, "--requested-model", "nickname"];
+      assert.deepEqual(
+        usdOf(rowsOf(await command("spend", ...options, "--format", "csv")), (row) => row.requested_model),
+        billOf(calls, (call) => call.model),
       );
     }
   },
