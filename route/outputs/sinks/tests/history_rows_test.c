@@ -38,7 +38,7 @@ static void pack_row(struct packer *p, enum store_query_kind kind)
 	}
 	if (kind != STORE_QUERY_BREAKDOWN && kind != STORE_QUERY_SPEND)
 		return;
-	for (unsigned i = 0; i < 2 + SAVINGS_PARTS; i++)
+	for (unsigned i = 0; i < 3 + SAVINGS_PARTS; i++)
 		pack_u64(p, 5);
 	for (unsigned i = 0; kind == STORE_QUERY_BREAKDOWN && i < 3; i++)
 		pack_u64(p, 7);
