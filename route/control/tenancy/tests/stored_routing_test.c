@@ -77,6 +77,8 @@ static void test_applied(void **state)
 		{"{}", "{\"hedge\":{\"enabled\":true},\"retries\":{\"max_attempts\":5,\"budget_percent\":50}}",
 			"{ hedge: { enabled: true }, retries: { max_attempts: 5, budget_percent: 50 } }"},
 		{"{ hedge: { enabled: true } }", "{\"hedge\":{\"enabled\":false,\"after_percentile\":5}}",
+			"{ hedge: { enabled: true, after_percentile: 5 } }"},
+		{"{ hedge: { after_percentile: null } }", "{\"hedge\":{\"enabled\":true,\"after_percentile\":5}}",
 			"{ hedge: { enabled: true } }"},
 		{"{ blocked_models: [c] }", "{\"allowed_models\":[\"a/*\",\"b\"],\"blocked_models\":[]}",
 			"{ allowed_models: [a/*, b], blocked_models: [c] }"},
