@@ -157,12 +157,14 @@ static bool bounds_reach_into(
 }
 
 /*
- * An issuer that makes admins of the whole gateway reaches every workspace. But a name such as "admin" may be another
- * person's there, so that counts only for somebody with an address, or if no rule says where people call.
+ * The only issuer, or one that makes admins of the whole gateway, reaches every workspace. But a name such as "admin"
+ * may be another person's there. So that counts for somebody with an address, or if admins are all that it makes.
  */
 static bool reaches(const struct tenant_index *tenants, const struct issuer_settings *issuer, const char *workspace,
 	bool has_address)
 {
+	if (has_address && tenants->people.scim.callers->issuer_count == 1)
+		return true;
 	for (unsigned i = 0; i < issuer->key_count; i++)
 		if (key_rule_reaches(tenants, &issuer->keys[i], workspace))
 			return true;
