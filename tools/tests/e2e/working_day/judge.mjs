@@ -49,7 +49,8 @@ export const uncachedUsd = (line) => usdOf(line, "written", line.hung ? line.byt
 const uncountedUsd = (line) => usdOf(line, "written", line.bytes);
 const toAdmitUsd = (line) =>
   ([SEATS.converse.model, SEATS.invoke.model].includes(line.model) ? uncountedUsd : uncachedUsd)(line);
-const toHoldUsd = (line) => (line.model === SEATS.converse.model ? uncountedUsd : uncachedUsd)(line);
+// An attempt that hung has told no count either.
+const toHoldUsd = (line) => (line.hung || line.model === SEATS.converse.model ? uncountedUsd : uncachedUsd)(line);
 const mayHoldUsd = (line) =>
   line.cut
     ? toHoldUsd(line) +
