@@ -109,13 +109,10 @@ const HOSTED = {
 };
 
 const hosted = watchedSuite("own servers, a hosted model", {
-  async "streams are continued unless it is a candidate"(world) {
+  async "streams are continued, also if it is a candidate"(world) {
     await world.start(world.settings("", HOSTED));
     assert.match((await world.call("cut", { stream: true, "x-fallback-chain": ["able"] })).text, /\[DONE\]/);
-    assert.doesNotMatch(
-      (await world.call("cut", { stream: true, "x-fallback-chain": ["able", "sold"] })).text,
-      /\[DONE\]/,
-    );
+    assert.match((await world.call("cut", { stream: true, "x-fallback-chain": ["able", "sold"] })).text, /\[DONE\]/);
   },
 
   async "other models are hedged"(world) {
