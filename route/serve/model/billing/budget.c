@@ -316,9 +316,13 @@ static int64_t unspent_nusd(const struct model_call *call, const struct candidat
  */
 static uint64_t wanted_tokens(const struct model_call *call, const struct candidate_terms *terms)
 {
-	int64_t nusd = call->budget.estimates ? unspent_nusd(call, terms->candidate) : INT64_MAX;
+	const struct candidate *candidate = terms->candidate;
+	int64_t nusd;
 
-	return reservation_decide(terms, nusd, INT64_MAX).tokens;
+	if (!call->budget.open_ended)
+		return terms->rule.whole_tokens;
+	nusd = candidate->most_nusd + reservation_allowed_nusd(call, candidate);
+	return tokens_paid_by(terms, call->budget.estimates ? MIN(nusd, unspent_nusd(call, candidate)) : nusd);
 }
 
 /* Admits the call with as many of `tokens` as its reservation covers. */
@@ -387,12 +391,16 @@ static enum admission admit_or_wait(struct model_call *call, const struct candid
 	const enum reservation_state state = call->budget.state;
 	const struct rule_decision decision =
 		reservation_decide(terms, unspent_nusd(call, candidate), held_nusd(call, candidate));
-	bool waits = decision.verdict != RULE_REFUSE && waits_for_candidate(call, candidate);
+	bool waits;
 
 	if (is_out_of_reach(call))
 		return admit_within_reach(call, terms);
-	if (decision.verdict == RULE_GO)
-		return admit_with(call, terms, decision.tokens);
+	if (decision.verdict == RULE_GO) {
+		if (call->budget.open_ended)
+			output_limit(call, candidate, decision.tokens);
+		return ADMITTED;
+	}
+	waits = decision.verdict != RULE_REFUSE && waits_for_candidate(call, candidate);
 	if (decision.verdict == RULE_REFUSE ? state != RESERVATION_UNPAID
 					    : state == RESERVATION_REST && (decision.verdict == RULE_ALONE || !waits)) {
 		ask_for_all(call, terms, decision);
