@@ -8,7 +8,7 @@ enum { PRIORITY_LAST = 100000 }; /* above every rank; Codex takes the lowest pri
 
 /* A catalog replaces Codex's own instructions. */
 static const char instructions[] = {
-#embed "codex_instructions.md" suffix(, )
+#embed "codex_instructions.txt" suffix(, )
 	0};
 
 /* A model that thinks by a budget of tokens lists no efforts. The gateway translates the usual three. */

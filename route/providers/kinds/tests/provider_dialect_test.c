@@ -129,7 +129,8 @@ static void what_a_model_can_do(void **state)
 
 	(void)state;
 	assert_int_equal(dialect_has(&dialect_anthropic, &all, true), chat_anthropic.has | CHAT_JSON_OBJECT);
-	assert_int_equal(dialect_has(&dialect_anthropic, &listed, true), CHAT_VISION);
+	assert_int_equal(dialect_has(&dialect_anthropic, &listed, true),
+		CHAT_VISION | CHAT_FILE_URLS | CHAT_WEB_SEARCH | CHAT_SEARCH_OPTIONS); /* a list has no name for the last three */
 	assert_int_equal(dialect_has(&dialect_openai, &all, false), UINT32_MAX);
 	/* Between two sides of one dialect a list says what capabilities there are, and nothing of what has no name in
 	 * it. */
