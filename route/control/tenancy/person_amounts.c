@@ -238,7 +238,11 @@ bool person_keep_ends(const struct person_settings *held, const struct config_no
 	}
 	if (has_end && !sets_any)
 		after->step_count = 0;
-	return !sets_any || (write_amounts(&amounts, &matches, after, memory) && !matches.is_full);
+	if (sets_any && (!write_amounts(&amounts, &matches, after, memory) || matches.is_full))
+		return false;
+	if (!has_end && !after->until_ns) /* Only a change of `until` removes it, since later amounts end with it. */
+		after->until_ns = person_phase_at(held, wall_ns).until_ns;
+	return true;
 }
 
 uint64_t person_amount_end_ns(
