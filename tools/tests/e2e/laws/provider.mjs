@@ -115,6 +115,9 @@ const batchOf = (path, id) =>
     ? { id: `msgbatch_${id}`, type: "message_batch", processing_status: "in_progress" }
     : { id: `batch_${id}`, object: "batch", status: "validating" };
 
+const promptTokensOf = (text) =>
+  text.includes(COSTLY) ? 100000 : Math.ceil(/\[call \d+\][^"]*|$/.exec(text)[0].length / 4);
+
 class Providers {
   // Each request that has a prompt: its `provider`, `credential`, `model`, `call` and `text`, and whether it `isPaid`.
   received = [];
@@ -152,7 +155,7 @@ class Providers {
       behaviour = model === ALWAYS_DOWN ? "fails with 500" : (planned ?? "answers"),
       { output, isUncounted, act } = BEHAVIOURS[behaviour],
       price = PRICES[model] ?? PRICES.small;
-    const input = text.includes(COSTLY) ? 100000 : Math.ceil(/\[call \d+\][^"]*|$/.exec(text)[0].length / 4);
+    const input = promptTokensOf(text);
     if (output !== undefined)
       this.bill.push({ ...attempt, behaviour, isUncounted, usd: (input * price.input + output * price.output) / 1e6 });
     await this.#gate?.promise;
@@ -181,6 +184,7 @@ class Providers {
     }
     const { call } = this.#receive(request, this.#files.get(/"input_file_id": ?"([^"]+)/.exec(text)?.[1]) ?? text);
     if (/\/(chat|embed)$|:streamGenerateContent$/.test(path)) return void response.writeHead(400).end(); // It has arrived, which is enough.
+    if (path.endsWith("_tokens")) return { input_tokens: promptTokensOf(text) };
     return path.endsWith("/batches") ? batchOf(path, call) : answerModelRoute(text, request, response);
   }
 
