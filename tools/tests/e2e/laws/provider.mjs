@@ -22,7 +22,7 @@ export const PRICES = {
 };
 
 const OUTPUT_TOKENS = 8;
-const SILENCE_MS = 1500; // A connection that closes within a second counts as one whose request never arrived.
+const SILENCE_MS = 2000; // A connection that closes within a second counts as one whose request never arrived.
 const JSON_TYPE = { "content-type": "application/json" };
 
 const CHAT = {
