@@ -80,7 +80,7 @@ const DIRECT_TESTS = {
 };
 
 // `directTests` get the day as it went without a gateway. Without `estimates`, the budgets are exact limits.
-export function suitesOf(name, { estimates, ...size }, directTests = {}) {
+export function suitesOf(name, { estimates, nodeCounts = NODES, ...size }, directTests = {}) {
   const seed = Number(process.env.SEED ?? 1),
     draw = drawDay({ seed, ...size }),
     company = { people: draw.people, conditions: addHardships(draw, 60 * size.minutes) };
@@ -122,6 +122,6 @@ export function suitesOf(name, { estimates, ...size }, directTests = {}) {
       open: async (build) => ({ ...(await directly(build)), close() {} }),
       tests: { ...directTests, ...DIRECT_TESTS },
     },
-    ...NODES.map((nodes) => through(`${name} on ${nodes === 1 ? "one node" : `${nodes} nodes`}`, nodes)),
+    ...nodeCounts.map((nodes) => through(`${name} on ${nodes === 1 ? "one node" : `${nodes} nodes`}`, nodes)),
   ];
 }

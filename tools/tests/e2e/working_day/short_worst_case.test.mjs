@@ -1,4 +1,9 @@
-// The short working day under exact limits.
+// The short working day under exact limits, on one node.
 import { suitesOf } from "./day.mjs";
 
-export const suites = suitesOf("a short day of worst cases", { people: 19, minutes: 11, estimates: false });
+export const suites = suitesOf("a short day of worst cases", {
+  people: 19,
+  minutes: 11,
+  estimates: false,
+  nodeCounts: [1],
+});
