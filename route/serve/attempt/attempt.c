@@ -183,6 +183,8 @@ void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct p
 	attempt->candidate = candidate;
 	attempt->options = *options;
 	attempt->stream.awaits_reason = false;
+	attempt->http =
+		(struct http_call){}; /* The estimate for a crash asks how far it has come, before it is sent. */
 	timer_init(&attempt->first_token_timer, timeouts_first_token_expired);
 }
 
