@@ -194,6 +194,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	request = fixture_open_request(0);
 	call = (struct proxy_call){.base.request = request};
 	if (read_given(request, HTTP_PARSE_REQUESTS, &bytes, &request->http->head) && take_route(&call, choices)) {
+		/* A body of a known length has been gathered whole by now, unless it is large. */
+		call.body.streams = request->http->head.has_length && request->http->head.content_length > 64 << 10;
+		if (request->http->head.has_length && !call.body.streams)
+			call.body.whole.size = request->http->head.content_length;
 		check_request(&call, choices & CHOICE_TRUSTED);
 		if (read_given(request, HTTP_PARSE_RESPONSES, &bytes, &call.attempt.upstream.head))
 			check_response(&call);
