@@ -40,6 +40,7 @@ const ownListener = {
       assert.equal(await status(world.adminBase, "/v1/models", { headers: { authorization: `Bearer ${KEY}` } }), 404);
       for (const base of [world.base, world.adminBase])
         for (const target of ["/healthz", "/readyz"]) assert.equal(await status(base, target), 200, `${base}${target}`);
+      assert.deepEqual([await status(world.adminBase, "/metrics", admin), await status(world.base, "/metrics", admin)], [200, 401]);
     },
 
     async "the client commands find it"(world) {
