@@ -1,7 +1,7 @@
 // A scripted world whose clock a test moves, and streams that the test writes piece by piece.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { post, until } from "./harness.mjs";
+import { MASTER_KEY, post, until } from "./harness.mjs";
 import { EVENTS, STREAM, chunk, openScripted } from "./scripted_world.mjs";
 import { skip } from "./skip.mjs";
 
@@ -14,15 +14,16 @@ export async function openTimed(build, yaml, routing = "breaker: { consecutive_f
   const env = { ...clock.env, FAKETIME_DONT_FAKE_MONOTONIC: "0" };
   const world = await openScripted(build, `http: { keepalive_timeout_ms: 86400000 }\n${yaml}`, { env, routing });
   let offsetS = 0;
-  // Each request wakes the only shard. After the second, it has read what was sent before the first, and run its due timers.
+  // The first request wakes the only shard. It takes a step of the clock for a pause, and so serves its sockets before its
+  // timers. Another thread answers the second request, and the shard opens that letter only after its due timers have run.
   // A step of over a day closes idle connections, so a request may fail.
-  const wake = () =>
-    fetch(`${world.base}/healthz`).then(
+  const ask = (path) =>
+    fetch(world.base + path, { headers: { authorization: `Bearer ${MASTER_KEY}` } }).then(
       (response) => response.text(),
       () => null,
     );
   const settle = async () => {
-    for (let i = 0; i < 2; i++) await until(wake, "the gateway answers");
+    for (const path of ["/healthz", "/admin/receipts?limit=1"]) await until(() => ask(path), "the gateway answers");
   };
   const pass = async (seconds) => {
     await settle();
