@@ -261,7 +261,7 @@ struct receipt {
 		"How the model was chosen, such as `direct`, `rule`, `cost_optimized` or `shadow`.") \
 	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model in the request.") \
 	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that responded, if any.") \
-	FIELD(1, reason, r->reason, 24, "routing.reason", text, "Why, in words.") \
+	FIELD(1, reason, r->reason, 24, "routing.reason", text, "Why that model was chosen, in words.") \
 	FIELD(1, text, r->bucket, 25, "routing.bucket", text, \
 		"`simple`, `standard` or `complex`; `direct` if not scored.") \
 	FIELD(1, text, r->provider, 40, "execution.provider", text, "The last provider tried.") \
@@ -271,13 +271,13 @@ struct receipt {
 	FIELD(1, text, r->cache_status, 77, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
-	SHOWN(r, 27, "routing.candidates", candidates, "Up to 16 that were tried or skipped.") \
+	SHOWN(r, 27, "routing.candidates", candidates, "Up to 16 candidates that were tried or skipped.") \
 	STORED(1, attempts, *r) \
 	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, \
 		"Whether a fallback model responded, or an attempt followed a failed one.") \
 	SHOWN(r, 91, "fallback.attempts", attempts, "Attempts that failed or lost to a hedge, at most 8.") \
 	STORED(1, tags, *r) \
-	SHOWN(r, 9, "tags", tags, "Up to 16: the key's, then those of the headers or body.") \
+	SHOWN(r, 9, "tags", tags, "Up to 16 tags: the team's, the key's, and then those of the headers or body.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
 	STORED(3, decision, *r) \
@@ -286,7 +286,8 @@ struct receipt {
 	FIELD(4, i64, r->cache_savings_nusd, 79, "cache.savings_usd", usd, \
 		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
-	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user: a token's person, or from a header or the body.") \
+	FIELD(4, text, r->user, 14, "user", text_or_absent, \
+		"The end user, whom a token, the key, a header or the body names.") \
 	STORED(5, facts, r->facts) \
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
 		"Where the price came from, if one was recorded.") \
@@ -296,7 +297,8 @@ struct receipt {
 	STORED(7, error, r->error) \
 	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if no reason was recorded.") \
 	SHOWN(receipt_savings_nusd(r), 67, "cost.savings_usd", usd, \
-		"What the gateway saved: `cache.savings_usd` and the two savings below, less the two costs.") \
+		"What the gateway saved: the sum of `cache.savings_usd`, `routing_savings_usd` and " \
+		"`prompt_cache_savings_usd`, less `cache_cost_usd` and `routing_cost_usd`.") \
 	FIELD(8, i64, r->cache_cost_nusd, 68, "cost.cache_cost_usd", usd, \
 		"The cost of a semantic cache's embedding or verification.") \
 	FIELD(8, i64, r->routing_savings_nusd, 69, "cost.routing_savings_usd", usd, \
@@ -320,7 +322,8 @@ struct receipt {
 	STORED(12, flag, r->predates_items) \
 	STORED(12, miss, *r) \
 	SHOWN(r->miss, 85, "prompt_cache.miss", miss, "Why the turn missed the provider's prompt cache.") \
-	SHOWN(r, 86, "prompt_cache.miss_usd", miss_usd, "What the lost tokens cost beyond a read, with the fee.") \
+	SHOWN(r, 86, "prompt_cache.miss_usd", miss_usd, \
+		"How much more the miss cost than a hit would have, with the fee.") \
 	STORED(12, items, r->items) \
 	SHOWN(r, 74, "cost.items", items, \
 		"What was billed, in all attempts. It adds up to `provider_cost_usd`, or to `list_usd` if the caller paid.") \
@@ -338,12 +341,14 @@ struct receipt {
 	STORED(12, checks, r->checks) \
 	SHOWN(r, 81, "guardrails.checks", checks, "The hooks that ran, in order.") \
 	STORED(13, wait, r->money_wait) \
-	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, "Its first wait for money that other calls had reserved.") \
+	SHOWN(&r->money_wait, 59, "execution.money_wait", wait, \
+		"The call's first wait for money that other calls had reserved.") \
 	STORED(13, upstream_model, *r) \
 	SHOWN(r->upstream_model, 58, "execution.upstream_model", text, "The provider's name of the last model tried.") \
 	STORED(14, charges, r->earlier_charges) \
 	SHOWN(r, 75, "cost.attempts", charges, \
-		"The billed attempts and then the last one, if it was not the only one billed. They add up to the cost.") \
+		"Present if an attempt before the last was billed. It lists those attempts and then the last one, " \
+		"which add up to the cost.") \
 	SHOWN(charges_unpriced_count(r), 76, "cost.unpriced_calls", count_or_absent, \
 		"How many attempts count as 0 because their model has no price.") \
 	FIELD(14, external_id, r->external_id, 19, "external_id", text_or_absent, \
@@ -361,14 +366,15 @@ struct receipt {
 	SHOWN(slice_of_string(hook_verdict_names[r->verdict]), 1, "verdict", required_text, \
 		"`allow`, `deny`, `replace` or `failed`. With `action: flag` it had no effect.") \
 	SHOWN(r->categories, 2, "categories", strings, "The service's names of what it found.") \
-	SHOWN(r->characters, 3, "characters", integer, "How many were sent, without remembered ones.") \
+	SHOWN(r->characters, 3, "characters", integer, \
+		"The characters sent to the hook, without those that had passed before.") \
 	SHOWN(r->latency_ns, 4, "latency_ms", ms, "The wait for the hook.")
 
 #define RECEIPT_LINE_FIELDS(FIELD, STORED, SHOWN) \
 	SHOWN(r->item.kind, 0, "kind", cost_kind, "What was billed. A kind may recur at another rate.") \
 	SHOWN(&r->item, 1, "quantity", quantity, "How many tokens or other units.") \
-	SHOWN(&r->item, 2, "rate_usd", rate, "The rate then, for a million tokens or characters, or one other unit.") \
-	SHOWN(r->nusd, 3, "usd", usd, "The quantity at that rate. The largest item takes the rounding.")
+	SHOWN(&r->item, 2, "rate_usd", rate, "The price of a million tokens or characters, or of one other unit.") \
+	SHOWN(r->nusd, 3, "usd", usd, "The quantity at that rate. Rounding differences go to the largest item.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \
@@ -382,8 +388,10 @@ struct receipt {
 		"The setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.") \
 	FIELD(14, text, r->provider.code, 6, "provider_code", text_or_absent, \
 		"The provider's own code, if it is a short identifier.") \
-	FIELD(14, text, r->provider.type, 7, "provider_type", text_or_absent, "Likewise its type.") \
-	FIELD(14, text, r->provider.param, 8, "provider_param", text_or_absent, "Likewise its parameter.")
+	FIELD(14, text, r->provider.type, 7, "provider_type", text_or_absent, \
+		"The provider's type of error, likewise.") \
+	FIELD(14, text, r->provider.param, 8, "provider_param", text_or_absent, \
+		"The parameter that the provider named, likewise.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of it.") \
@@ -393,7 +401,8 @@ struct receipt {
 	FIELD(1, text, r->provider, 0, "provider", text, "Its provider.") \
 	FIELD(1, text, r->model, 1, "model", text, "Its model.") \
 	FIELD(1, text, r->credential, 2, "credential", text, "The credential's name or the connection's id.") \
-	FIELD(1, long_text, r->error, 4, "error", text, "Why, such as `tls_expired`; `outrun` if a hedge won.") \
+	FIELD(1, long_text, r->error, 4, "error", text, \
+		"Why it failed, such as `tls_expired`; `outrun` if a hedge won.") \
 	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status.") \
 	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "Its duration.") \
 	FIELD(12, u32, r->start, 6, "start_ms", start, "Time from request headers to its start.") \
@@ -402,17 +411,17 @@ struct receipt {
 #define RECEIPT_CHARGE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(14, text, r->provider, 0, "provider", text, "Its provider.") \
 	FIELD(14, text, r->model, 1, "model", text, "Its model.") \
-	FIELD(14, text, r->upstream_model, 2, "upstream_model", text, "The provider's name of it.") \
+	FIELD(14, text, r->upstream_model, 2, "upstream_model", text, "The provider's name for that model.") \
 	FIELD(14, text, r->credential, 3, "credential", text, "Its credential.") \
-	FIELD(14, u64, r->prompt_tokens, 4, "prompt_tokens", integer, "Its part.") \
-	FIELD(14, u64, r->completion_tokens, 5, "completion_tokens", integer, "Its part.") \
-	FIELD(14, u64, r->cached_tokens, 6, "cached_tokens", integer, "Its part.") \
-	FIELD(14, u64, r->cache_write_tokens, 7, "cache_write_tokens", integer, "Its part.") \
-	FIELD(14, u64, r->free_tokens, 8, "free_allowance_used_tokens", integer, "Its part.") \
-	FIELD(14, i64, r->provider_cost_nusd, 9, "provider_cost_usd", usd, "Its part.") \
+	FIELD(14, u64, r->prompt_tokens, 4, "prompt_tokens", integer, "The attempt's prompt tokens.") \
+	FIELD(14, u64, r->completion_tokens, 5, "completion_tokens", integer, "Its response tokens.") \
+	FIELD(14, u64, r->cached_tokens, 6, "cached_tokens", integer, "Its tokens read from the prompt cache.") \
+	FIELD(14, u64, r->cache_write_tokens, 7, "cache_write_tokens", integer, "Its tokens written to that cache.") \
+	FIELD(14, u64, r->free_tokens, 8, "free_allowance_used_tokens", integer, "Its free tokens.") \
+	FIELD(14, i64, r->provider_cost_nusd, 9, "provider_cost_usd", usd, "Its cost without the fee.") \
 	STORED(14, i64, r->platform_fee_nusd) \
-	SHOWN(add_nusd(r->provider_cost_nusd, r->platform_fee_nusd), 10, "total_usd", usd, "Its part.") \
-	SHOWN(charge_is_unpriced(r), 11, "unpriced_calls", count_or_absent, "Its part.") \
+	SHOWN(add_nusd(r->provider_cost_nusd, r->platform_fee_nusd), 10, "total_usd", usd, "Its cost with the fee.") \
+	SHOWN(charge_is_unpriced(r), 11, "unpriced_calls", count_or_absent, "1 if its model has no price.") \
 	STORED(14, long_text, r->accounts) \
 	STORED(14, cost_source, r->cost_source) \
 	STORED(14, flag, r->hosted) \

@@ -81,9 +81,11 @@ static const struct schema_field hook_fields[] = {
 		.file_only = true,
 		.meaning = "PEM file of trusted CA certificates. Unset: the system's. Only in the file."},
 	SERVICE_ROW("skip_system", SCHEMA_BOOL, skip_system, .fallback = "false",
-		.meaning = "Leaves out system and developer messages. Only in the file, as are those below."),
+		.meaning = "Leaves out system and developer messages. Only the file may set this field and those "
+			   "below."),
 	SERVICE_ROW("provider", SCHEMA_STRING, provider, .min = 1, .max = 64,
-		.meaning = "The provider whose first credential signs, unless it is `disabled` or `from_caller`."),
+		.meaning = "The provider whose first credential authenticates the calls to the service. That credential "
+			   "is not used if it is `disabled` or `from_caller`."),
 	SERVICE_ROW("guardrail_id", SCHEMA_STRING, guardrail_id, .check = check_model_id, .expected = "an id or an ARN",
 		.meaning = "`bedrock`: the guardrail."),
 	SERVICE_ROW("guardrail_version", SCHEMA_STRING, guardrail_version, .check = check_name,

@@ -129,7 +129,7 @@ static const struct schema_field http_fields[] = {
 		"The part of `max_receiving_bytes` that one workspace may use. Teams that each use at most an eighth "
 		"of this limit may together exceed it by a quarter. Unset: 128 MiB, or less under a memory limit, but only if `max_receiving_bytes` is set."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40, NULL,
-		"One client address's part. Unset: an address has no limit of its own."),
+		"The part of `max_receiving_bytes` that one client address may use. Unset: no limit."),
 	ROW_MS("memory_wait_ms", struct settings, http.memory_wait_ns, 0, "45000",
 		"How long a call waits for [memory](operations.md#memory-held-for-callers) before it is refused."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
@@ -251,7 +251,7 @@ static const struct schema_field root_fields[] = {
 		"With less free space in `data_dir`, only receipts and settings are written. Changes need a restart."),
 	ROW_INT("memory_limit_bytes", struct settings, shards.memory_limit_bytes, 64ll << 20, 1ll << 50, NULL,
 		"A [memory limit](operations.md#processor-and-memory-limits) that the gateway cannot see, such as an "
-		"ECS task's. It counts beside the visible ones."),
+		"ECS task's. The lowest of all limits applies."),
 	ROW_ENUM("durability", struct settings, disk.durability, durabilities, "process",
 		"What a receipt survives once its response has ended: a crash of the `process`, or a `power` failure. "
 		"With `relaxed`, a response may end before its receipt is written, so a crash can lose that receipt. "
@@ -302,8 +302,8 @@ static const struct schema_field root_fields[] = {
 		.meaning =
 			"`worst_case` makes all budgets [exact limits](../budgets.md#exact-limits), which are never passed."},
 	ROW_USD("unbounded_reserve_usd", struct settings, reservations.unbounded_nusd,
-		"The default of each budget's `unbounded_reserve_usd`. Unset: 0 with `worst_case`, while "
-		"`estimate` serves such requests without a reserve."),
+		"The default of each budget's `unbounded_reserve_usd`. Unset: with `worst_case`, a request of unknown "
+		"cost is refused. With `estimate`, it is served and reserves nothing more."),
 	ROW_CHECKED("refusal_note", struct settings, for_people.refusal_note, check_note,
 		"1 to 256 printable characters", NULL, "Ends the message of each 402, to say whom to ask."),
 	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),

@@ -101,7 +101,8 @@ static const struct schema_field server_fields[] = {
 		MEMBER(struct mcp_server_settings, needs_grant),
 		.restricts = true,
 		.fallback = "false",
-		.meaning = "Only globs of a key's `endpoints` that begin with `PROJECT/` count."},
+		.meaning = "A key reaches this server only through a glob in its `endpoints` that begins with "
+			   "`PROJECT/`, so `*` is not enough."},
 	ROW_BOOL("shared_session", struct mcp_server_settings, shared_session, "false",
 		"For a server of an older MCP revision that keeps sessions. If true, clients of the revision "
 		"2026-07-28 with the same key and person share a session there, and see each other's state. If false, "

@@ -301,7 +301,8 @@ static const struct schema_field model_fields[] = {
 	ROW_ENUM("vendor", struct model_settings, catalog.vendor, vendor_names, NULL,
 		"Its maker, if the name does not tell. Unset: the catalog's."),
 	ROW_CLAUDE_API(struct model_settings, bedrock, model_claude_apis,
-		"Bedrock only: replaces the provider's. `try_invoke` does at any host what is the default at AWS's own."),
+		"Bedrock only: replaces the provider's `claude_api`. `try_invoke` tries InvokeModel at any host, and "
+		"repeats a refused call through Converse."),
 	ROW_TEXT_UP_TO("plain_model", struct model_settings, bedrock.plain_model, 256, NULL,
 		"Bedrock only: the model that gets a call which the profile in `upstream_model` "
 		"[refuses](providers.md#claude-at-bedrock)."),

@@ -66,19 +66,23 @@ static const struct schema_term terms[] = {
 };
 
 static const struct schema_section sections[] = {
-	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
+	{"Top level", "Only `admin.master_key` is required.", &settings_schema, NULL},
 	{"A person's settings", "The file has none: the admin API [sets these](teams.md#a-persons-settings).",
-		&person_patch_schema},
+		&person_patch_schema, NULL},
 	{"Limits",
 		"The [rate limits](../keys-and-limits.md) of plans, workspaces, teams, keys, people and client "
 		"addresses.",
-		&limit_schema},
-	{"Budget", "The [budgets](../budgets.md) of workspaces, teams, keys, people and tags.", &budget_schema},
-	{"A person's limits", "Their own, or the default of their team.", &person_limit_schema},
-	{"A person's budget", "Their own, or the default of their team.", &person_budget_schema},
-	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
+		&limit_schema, NULL},
+	{"Budget", "The [budgets](../budgets.md) of workspaces, teams, keys, people and tags.", &budget_schema, NULL},
+	{"A person's limits", "A person's own limits, or a team's default for its people.", &person_limit_schema, NULL},
+	{"A person's budget",
+		"A person's own budget, or a team's default for its people. Its time zone is that of the workspace's "
+		"`users.budget`.",
+		&person_budget_schema, "time_zone"},
+	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema,
+		NULL},
 	{"Catalog entry", "An entry of `models` in [your own catalog file](providers.md#your-own-catalog-file).",
-		&catalog_fact_schema},
+		&catalog_fact_schema, NULL},
 };
 
 bool configuration_print(struct text *out, struct text *problems)

@@ -15,7 +15,7 @@ struct table {
 	const struct schema *schema;
 	const struct schema_field *field; /* the first that leads here; NULL: the table is a section */
 	const struct table *base;         /* it prints the rows that both have; NULL: none */
-	const char *introduction;
+	const char *introduction, *refused;
 	unsigned depth, first_child, child_count;
 	char title[TITLE_BYTES];
 };
@@ -100,10 +100,13 @@ static void add_descendants(struct page *page, struct table *table)
 		add_descendants(page, &page->tables[table->first_child + i]);
 }
 
-/* A field that first leads to a table is described above that table, and needs no row. */
-static bool has_section(const struct page *page, const struct schema_field *field)
+/* A field that first leads to a table is described above that table, and needs no row in that table's parent. */
+static bool needs_row(const struct page *page, const struct table *table, const struct schema_field *field)
 {
-	return field->object && find_table(page, field->object)->field == field;
+	for (unsigned i = 0; i < table->child_count; i++)
+		if (page->tables[table->first_child + i].field == field)
+			return false;
+	return !field->former && strcmp(field->name, or_empty(table->refused)) != 0;
 }
 
 /* Whether `table` prints a row that is the same as the field's. */
@@ -111,12 +114,13 @@ static bool prints_row(const struct page *page, const struct table *table, const
 {
 	const struct schema_field *own = table ? schema_find(table->schema, slice_of_string(field->name)) : NULL;
 
-	return own && same_row(own, field) && !has_section(page, own) && !prints_row(page, table->base, own);
+	return own && same_row(own, field) && needs_row(page, table, own) && !prints_row(page, table->base, own);
 }
 
-static bool is_shared(const struct page *page, const struct table *base, const struct schema_field *field)
+static bool is_shared(
+	const struct page *page, const struct table *table, const struct table *base, const struct schema_field *field)
 {
-	return !field->former && !has_section(page, field) && prints_row(page, base, field);
+	return needs_row(page, table, field) && prints_row(page, base, field);
 }
 
 static unsigned count_shared(const struct page *page, const struct table *table, const struct table *base)
@@ -124,7 +128,7 @@ static unsigned count_shared(const struct page *page, const struct table *table,
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < table->schema->count; i++)
-		count += is_shared(page, base, &table->schema->fields[i]);
+		count += is_shared(page, table, base, &table->schema->fields[i]);
 	return count;
 }
 
@@ -269,7 +273,7 @@ static void print_rows(struct page *page, const struct table *table)
 	for (unsigned i = 0; i < table->schema->count; i++) {
 		const struct schema_field *field = &table->schema->fields[i];
 
-		if (field->former || has_section(page, field) || is_shared(page, table->base, field))
+		if (!needs_row(page, table, field) || prints_row(page, table->base, field))
 			continue;
 		text_format(page->out, "%s| `%s` | ", head, field->name);
 		print_type(page, field);
@@ -286,7 +290,7 @@ static void print_shared(struct page *page, const struct table *table)
 	text_format(page->out, "\nAs in [%s", table->base->title);
 	print_target(page->out, table->base);
 	for (unsigned i = 0, printed = 0; i < table->schema->count; i++)
-		if (is_shared(page, table->base, &table->schema->fields[i]))
+		if (is_shared(page, table, table->base, &table->schema->fields[i]))
 			text_format(page->out, "%s `%s`", printed++ ? "," : ":", table->schema->fields[i].name);
 	text_literal(page->out, ".\n");
 }
@@ -339,6 +343,7 @@ static void plan(struct page *page)
 		struct table *table = add_table(page, outline->sections[i].schema, outline->sections[i].introduction);
 
 		snprintf(table->title, sizeof(table->title), "%s", outline->sections[i].title);
+		table->refused = outline->sections[i].refused;
 	}
 	for (unsigned i = 0; i < outline->section_count; i++)
 		add_descendants(page, &page->tables[i]);

@@ -8,6 +8,7 @@
 struct schema_section {
 	const char *title, *introduction;
 	const struct schema *schema;
+	const char *refused; /* a field that the schema reads only to refuse it, so the page omits it; NULL: none */
 };
 
 /* A short name for a type that many fields have. The page explains it once. */

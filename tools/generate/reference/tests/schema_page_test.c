@@ -21,7 +21,7 @@ static void expect_of(const struct schema_outline *outline, bool complete, const
 
 static void expect(const struct schema *schema, bool complete, const char *wanted)
 {
-	const struct schema_section section = {"Top", "All.", schema};
+	const struct schema_section section = {"Top", "All.", schema, NULL};
 
 	expect_of(&(struct schema_outline){.sections = &section, .section_count = 1}, complete, wanted);
 }
@@ -80,6 +80,21 @@ static void only_rows_that_are_the_same_are_shared(void **)
 		"| `e` | 0..9 (default `1`) | N. |\n\nAs in [x](#x): `a`, `b`, `c`, `f`.\n");
 }
 
+static void sections_with_the_same_fields_show_what_each_takes(void **)
+{
+	static const struct schema_field part_fields[] = {{NUMBER("a", 9)}};
+	static const struct schema part = SCHEMA(part_fields);
+	static const struct schema_field fields[] = {
+		{.name = "x", .type = SCHEMA_OBJECT, .object = &part, .meaning = "X."}, {NUMBER("b", 9)}};
+	static const struct schema shorter = {fields, 1}, whole = SCHEMA(fields);
+	const struct schema_section sections[] = {{"Top", "All.", &shorter, NULL}, {"Own", "One.", &whole, "b"}};
+
+	expect_of(&(struct schema_outline){.sections = sections, .section_count = 2}, true,
+		"\n## Top\n\nAll.\n\nSections: [`x`](#x).\n"
+		"\n## x\n\nX.\n\n" HEAD "| `a` | 0..9 | N. |\n"
+		"\n## Own\n\nOne.\n\n" HEAD "| `x` | [map](#x) | X. |\n");
+}
+
 static void a_term_stands_for_its_type_and_must_be_used(void **)
 {
 	static const struct schema_field fields[] = {
@@ -87,7 +102,7 @@ static void a_term_stands_for_its_type_and_must_be_used(void **)
 		{.name = "many", .type = SCHEMA_STRINGS, .min = 1, .max = 8, .meaning = "Many."},
 	};
 	static const struct schema schema = SCHEMA(fields);
-	const struct schema_section section = {"Top", "All.", &schema};
+	const struct schema_section section = {"Top", "All.", &schema, NULL};
 	const struct schema_term terms[] = {{"a word", "words", "a string of 1..8 bytes"}, {"a day", "days", "a date"}};
 	struct schema_outline outline = {.sections = &section, .section_count = 1, .terms = terms, .term_count = 1};
 
@@ -114,6 +129,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_shared_table_is_printed_once),
 		cmocka_unit_test(only_rows_that_are_the_same_are_shared),
+		cmocka_unit_test(sections_with_the_same_fields_show_what_each_takes),
 		cmocka_unit_test(a_term_stands_for_its_type_and_must_be_used),
 		cmocka_unit_test(a_row_without_a_meaning_fails)};
 
