@@ -171,10 +171,6 @@ static int keep_revocations(const struct restore *restore)
 {
 	char draft[PATH_MAX + sizeof(draft_name)];
 
-	if (argument(restore->arguments, "undo-revocations")) {
-		puts(REVOCATIONS_UNDONE);
-		return CLI_DONE;
-	}
 	snprintf(draft, sizeof(draft), "%s/%s", restore->data_dir, draft_name);
 	return revocations_keep(restore->arguments, restore->backup, draft);
 }
@@ -226,7 +222,6 @@ static const struct command_option options[] = {
 	DATA_DIR_OPTIONS,
 	{"replaces", "DIR",
 		.help = "the old data directory (default: the backup's source, and that of this folder's gateway)"},
-	{"undo-revocations", .help = "keep nothing that is later than the backup", .excludes = "replaces"},
 	{0},
 };
 

@@ -434,7 +434,9 @@ static int merge_all(const struct arguments *arguments, struct merge *merge, con
 	if (is_whole)
 		puts("Repeat any revocation that is made from now until this store serves.");
 	else
-		puts(REVOCATIONS_UNDONE " If you have the old data directory, restore again with --replaces DIR.");
+		puts("Keys and admin tokens that were revoked since this backup work again, and so do people who were "
+		     "offboarded, also by SCIM. Unless other nodes of a cluster have those changes, repeat them before "
+		     "clients reach this store. If you have the old data directory, restore again with --replaces DIR.");
 	return CLI_DONE;
 }
 

@@ -4,10 +4,6 @@
 
 #include "tools/tollgate/cli/command.h"
 
-#define REVOCATIONS_UNDONE                                                                                             \
-	"Keys and admin tokens that were revoked since this backup work again, and so do people who were offboarded, " \
-	"also by SCIM. Unless other nodes of a cluster have those changes, repeat them before clients reach this store."
-
 /*
  * `backup` is the backup's open folder, and `draft` the path of its verified copy. Prints what it has kept, or that it
  * could not. Returns CLI_FAILED only if the copy cannot be changed, or the directory of --replaces cannot be read.

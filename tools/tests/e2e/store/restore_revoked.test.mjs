@@ -98,11 +98,8 @@ const tests = {
     assert.doesNotMatch(stdout, /untouched|work again/);
   },
 
-  async "it reads a stopped gateway's store, and undoes all only when told to"(world) {
+  async "it reads a stopped gateway's store"(world) {
     assert.deepEqual((await restore(world, "stopped")).works, LEFT);
-    const { stdout, works } = await restore(world, "undone", "--undo-revocations");
-    assert.match(stdout, UNDONE);
-    assert.equal(works.length, 13);
   },
 
   async "it says so if that store is gone or is a new one, and can be told where it is"(world) {
