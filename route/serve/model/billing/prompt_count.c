@@ -216,6 +216,21 @@ static void take_start(struct model_call *call, const struct start *start, json_
 			with_margin(start->tokens) + rest_tokens, text_bytes, likely_tokens};
 }
 
+/* No provider takes a prompt that ends between a tool's call and its result, so no start ends there. */
+static bool is_tool_result(const struct json_parser *json, json_ref message)
+{
+	const struct slice role = chat_member_text(json, message, SLICE("role"));
+	json_ref content;
+
+	if (!role.size)
+		return slice_ends_with(chat_member_text(json, message, SLICE("type")), SLICE("_call_output"));
+	if (!slice_equal(role, SLICE("user")))
+		return slice_equal(role, SLICE("tool"));
+	content = json_member(json, message, SLICE("content"));
+	return json_is(json, content, JSON_ARRAY) &&
+	       slice_equal(chat_member_text(json, json_first(json, content), SLICE("type")), SLICE("tool_result"));
+}
+
 bool prompt_count_find(struct model_call *call)
 {
 	const struct json_parser *json = call->payload.json;
@@ -231,7 +246,7 @@ bool prompt_count_find(struct model_call *call)
 	begin_name(&naming, call);
 	add_members(&naming, left ? messages : JSON_NONE);
 	for (;; left--, next = json_next(json, next)) {
-		if (left < STARTS_MAX) {
+		if (!left || (left < STARTS_MAX && !is_tool_result(json, next))) {
 			count->name = memo_stream_name(&naming.stream);
 			look_up(&call->plan, &count->name, next, &start);
 		}
