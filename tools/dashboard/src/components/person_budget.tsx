@@ -2,13 +2,14 @@
 import { type Window, endOf, isCounted, kindOfBudget, outlook } from "../lib/budgets";
 import type { Choice, Field } from "../lib/fields";
 import { type JsonObject, getPath } from "../lib/json";
-import type { Nusd } from "../lib/money";
+import { type Nusd, exactUsd } from "../lib/money";
 import {
   type OwnSettings,
   type Person,
   type Profile,
   type Who,
   amountOf,
+  inTheirTeams,
   mayChangePerson,
   nameOfPerson,
   personPath,
@@ -72,6 +73,16 @@ function raised({ window, match }: Limit, amount: unknown, own?: OwnSettings): J
   return { models: [...others, { match, ...models.find((each) => each.match === match), ...change }] };
 }
 
+/** An amount without a team comes before those of all their teams. Throws if it would add or lower a limit in one. */
+async function checkSparesTeams(person: Person, { window, match }: Limit, amount: Nusd, tenants: Tenants) {
+  for (const there of await inTheirTeams(person, tenants)) {
+    const { value } = amountOf(there, window, match) ?? {};
+    const where = `This would also apply in the team ${tenants.teamName(there.team ?? "")}, where they have`;
+    if (value === undefined) throw new Error(`${where} no such limit. Raise the workspace's default instead.`);
+    if (value > amount) throw new Error(`${where} more. Enter at least ${exactUsd(value)}.`);
+  }
+}
+
 function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProps) {
   const { window, match } = limit;
   const name = nameOfPerson(person);
@@ -93,6 +104,7 @@ function RaiseForm({ person, limit, needed, refuses, tenants, onDone }: FormProp
 
   async function save({ amount: wanted, until }: JsonObject) {
     if (refuses) checkLifts(wanted as Nusd, amount ?? 0n, row && isCounted(row) ? row.spent_usd : 0n, needed);
+    if (!team && source !== "own") await checkSparesTeams(person, limit, wanted as Nusd, tenants);
     const patch = { budget: raised(limit, wanted, replaced), until: until === FOR_GOOD ? null : until };
     await update(`Saved the budget of ${name}`, personPath(person, team), replaced, patch);
     onDone();

@@ -50,6 +50,8 @@ export interface PersonalKey {
   expires_at: string;
 }
 
+const RECENT_MS = 62 * 86_400_000; // this month and the last
+
 export const personId = (workspace?: string | null, id?: string | null) => `${workspace} ${id}`;
 export const nameOfPerson = ({ name, id }: Who) => name ?? id;
 
@@ -135,6 +137,21 @@ export const personalKeysPath = (workspace?: string, user?: string) =>
 
 export const ownedKeysPath = (workspace: string | undefined, user: string) =>
   withQuery("/admin/keys?limit=1000", { workspace, user });
+
+/** How they stand in each team in which they have a key, or have lately made a call. */
+export async function inTheirTeams(who: Who, tenants: Lookup, signal = new AbortController().signal) {
+  const { workspace, id: user } = who;
+  const since = new Date(Date.now() - RECENT_MS).toISOString();
+  const spendPath = withQuery("/admin/spend/breakdown", { by: "team", workspace, user, since, limit: 1000 });
+  const [spend, ...keys] = await Promise.all([
+    ask<{ data: { name: string | null }[] }>("GET", spendPath, { signal }),
+    allOf<{ team: string | null }>(personalKeysPath(workspace, user)),
+    allOf<{ team: string | null }>(ownedKeysPath(workspace, user)),
+  ]);
+  const teams = new Set([...spend.data.map(({ name }) => name), ...keys.flat().map(({ team }) => team)]);
+  const known = [...teams].filter((team) => tenants.team(team)?.workspace === workspace);
+  return Promise.all(known.map((team) => find({ ...who, team }, team, signal)));
+}
 
 /** What still works afterwards, such as the shared keys that they made, is among the answer's warnings. */
 export function offboard(who: Who) {

@@ -152,6 +152,28 @@ export const people = {
     await admin(world, "PATCH", "teams/billing", { users: { budget: { models: null } } });
   },
 
+  async "a raise without a team adds and lowers no limit in the person's teams"(tab, world) {
+    await admin(world, "POST", "workspaces", { id: "guild", users: { budget: { monthly_usd: 1 } } });
+    const team = (method, path, more, budget) => admin(world, method, path, { ...more, users: { budget } });
+    await team("POST", "teams", { id: "smiths", workspace: "guild" }, { unlimited: ["monthly_usd"] });
+    const keyOf = (more) => admin(world, "POST", "keys", { name: "pia", user: "pia", workspace: "guild", ...more });
+    await keyOf({ team: "smiths" });
+    assert.deepEqual(await statuses(world, (await keyOf()).secret), [200]);
+    const limitOf = async (query) =>
+      (await admin(world, "GET", `people/pia?workspace=guild${query}`)).in_force.map(({ source }) => source);
+    await tab.open("person?workspace=guild&user=pia");
+    await tab.click("Raise", tab.card("Their budget"));
+    await tab.submit({ "New limit (USD)": "2" }, "Save");
+    await tab.sees("where they have no such limit");
+    await team("PATCH", "teams/smiths", {}, { unlimited: null, monthly_usd: 5 });
+    await tab.click("Save");
+    await tab.sees("where they have more");
+    assert.deepEqual(await limitOf("&team=smiths"), ["team"]);
+    await tab.submit({ "New limit (USD)": "5" }, "Save");
+    await tab.sees("Saved the budget of pia");
+    assert.deepEqual(await limitOf(""), ["own"]);
+  },
+
   async "a team gets a default and models, a person their own budget, and the statement a row for them"(tab, world) {
     await firmOf(world);
     const ida = await tokenOf(world, "Ida", "billing");
