@@ -351,20 +351,39 @@ static void check_models(struct settings_load *load, const struct declared *prov
 	}
 }
 
+/*
+ * A wildcard may fall back to one of its own models. Elsewhere the model's id is an error, and another name of it
+ * is skipped with a warning.
+ */
+static void drop_own_names(struct settings_load *load, struct model_settings *model, const struct declared *models,
+	const struct config_node *node)
+{
+	const struct strings written = model->fallback;
+	const struct named_place *id = declared_find(models, model->id);
+	struct strings *kept = &model->fallback;
+
+	*kept = (struct strings){.list = config_alloc(load->walk.memory, written.count, sizeof(*kept->list))};
+	for (unsigned i = 0; kept->list && i < written.count; i++) {
+		if (model_index_find(load->settings->model_index, slice_of_string(written.list[i])) != model)
+			kept->list[kept->count++] = written.list[i];
+		else if (!model->from_wildcard)
+			(declared_find(models, written.list[i]) == id ? settings_error : settings_warning)(
+				load, node, NULL, "model %.128s falls back to itself (expected another)", model->id);
+	}
+}
+
 static void check_fallbacks(struct settings_load *load, const struct declared *models)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "models");
 
 	for (unsigned i = 0; i < settings->model_count; i++, entry = next_entry(entry)) {
-		const struct model_settings *model = &settings->models[i];
+		struct model_settings *model = &settings->models[i];
 		const struct config_node *fallback = config_member(value_of(entry), "fallback");
 
 		declared_refer_each(load, models, &model->fallback, fallback);
-		for (unsigned j = 0; j < model->fallback.count; j++)
-			if (model->id && strcmp(model->fallback.list[j], model->id) == 0)
-				settings_error(load, fallback, NULL,
-					"model %.128s falls back to itself (expected another)", model->id);
+		if (model->id && model->fallback.count)
+			drop_own_names(load, model, models, fallback);
 	}
 }
 

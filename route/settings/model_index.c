@@ -296,6 +296,29 @@ void model_index_print_names(const struct model_index *index, const struct model
 			text_append(names, entry->name, SLICE("\0"), entry->name, SLICE(MILLION_SUFFIX "\0"));
 }
 
+bool model_index_may_list(const struct model_index *index, const char *provider, struct slice name)
+{
+	const struct strings *globs = &index->settings->routing.listable_names;
+
+	for (unsigned i = 0; i < globs->count; i++)
+		if ((!provider || slice_starts_with(slice_of_string(globs->list[i]), slice_of_string(provider))) &&
+			glob_match(globs->list[i], name))
+			return true;
+	return false;
+}
+
+bool model_is_called(const struct model_settings *model, const char *name)
+{
+	return strings_contain(&model->aliases, name) || (model->id && strcmp(model->id, name) == 0) ||
+	       (model->public_name && strcmp(model->public_name, name) == 0);
+}
+
+bool deployment_is_called(const struct deployment_settings *deployment, const char *name)
+{
+	return strcmp(name, deployment->upstream_model) == 0 ||
+	       (deployment->bedrock.plain_model && strcmp(name, deployment->bedrock.plain_model) == 0);
+}
+
 const struct settings *model_index_settings(const struct model_index *index)
 {
 	return index->settings;

@@ -33,6 +33,15 @@ bool model_index_means(const struct model_index *index, const char *written, str
 struct text;
 void model_index_print_names(const struct model_index *index, const struct model_settings *model, struct text *names);
 
+/* Whether a provider's next list may add a model of this name. With a `provider`, the name has to begin with that. */
+bool model_index_may_list(const struct model_index *index, const char *provider, struct slice name);
+
+/* Whether the model has claimed the name as its id, an alias or its public name. It needs no index. */
+bool model_is_called(const struct model_settings *model, const char *name);
+
+/* Whether its provider knows the deployment by this name. */
+bool deployment_is_called(const struct deployment_settings *deployment, const char *name);
+
 /* The part of a name after its last "/". */
 static inline const char *model_name_unprefixed(const char *name)
 {
@@ -74,6 +83,9 @@ bool model_globs_cover_any(
  */
 bool model_entry_covers_call(const struct model_index *index, const char *entry, struct slice id, struct slice provider,
 	struct slice upstream_model);
+
+/* Whether it covers the model with this id as that is now, or else the id itself. */
+bool model_entry_covers_id(const struct model_index *index, const char *entry, struct slice id);
 
 /* Whether the credential is enabled and its `models` include this model. */
 bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,

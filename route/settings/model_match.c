@@ -237,6 +237,13 @@ bool model_entry_covers_call(const struct model_index *index, const char *entry,
 	       matches_told(&entries, provider, upstream_model);
 }
 
+bool model_entry_covers_id(const struct model_index *index, const char *entry, struct slice id)
+{
+	const struct model_settings *model = model_index_find_exactly(index, id);
+
+	return model ? model_entry_covers(index, entry, model, NULL) : glob_match(entry, id);
+}
+
 bool model_entry_is_idle(const struct model_index *index, const char *entry)
 {
 	const struct settings *settings = model_index_settings(index);

@@ -123,7 +123,6 @@ static struct slice *filter_named(struct cache_filter *filter, struct slice name
 static bool read_filter(struct request *request, struct cache_filter *filter)
 {
 	struct slice rest = request->http->head.query, name, value;
-	const struct model_settings *model;
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		struct slice *field = filter_named(filter, name);
@@ -136,9 +135,7 @@ static bool read_filter(struct request *request, struct cache_filter *filter)
 		if (!field->data)
 			return request_refuse_memory(request);
 	}
-	model = filter->model.data ? model_index_find(request->snapshot->model_index, filter->model) : NULL;
-	if (model)
-		filter->model = slice_of_string(model->id);
+	filter->model_index = request->snapshot->model_index;
 	return true;
 }
 

@@ -2,13 +2,13 @@
 
 #include "core/kconfig.h"
 #include "route/content/cache/entry.h"
-#include "route/routing/deployments/allowed.h"
+#include "route/settings/model_index.h"
 
 static bool matches_call(
 	const struct cache_filter *filter, struct slice key_id, struct slice model, struct slice question)
 {
 	return (!filter->key_id.data || slice_equal(filter->key_id, key_id)) &&
-	       (!filter->model.data || glob_match(filter->model.data, model)) &&
+	       (!filter->model.data || model_entry_covers_id(filter->model_index, filter->model.data, model)) &&
 	       (!filter->prefix.data || slice_starts_with(question, filter->prefix));
 }
 

@@ -5,10 +5,13 @@
 #include "route/content/cache/storage.h"
 #include "route/content/semantic/semantic.h"
 
+struct model_index;
+
 struct cache_filter { /* NULL data: any */
 	struct slice workspace, key_id;
-	struct slice model;  /* a NUL-terminated glob */
-	struct slice prefix; /* a prefix of the question */
+	struct slice model;                    /* a name or a glob, with a NUL behind it */
+	struct slice prefix;                   /* a prefix of the question */
+	const struct model_index *model_index; /* which says what `model` means */
 };
 
 struct cache_purge { /* Set the first five members and zero the rest. Keep the struct until done(). */

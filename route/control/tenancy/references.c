@@ -1,6 +1,5 @@
 #include "route/control/tenancy/references.h"
 
-#include "core/glob.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/model_index.h"
 #include "route/settings/projects.h"
@@ -238,14 +237,11 @@ bool reference_holds(const struct referents *all, const struct reference *refere
 static bool has_wildcard_for(const struct settings *settings, const struct deployment_settings *deployment)
 {
 	const struct provider_settings *provider = find_provider(settings, slice_of_string(deployment->provider_name));
-	const struct strings *globs = &settings->routing.listable_names;
 	LOCAL_TEXT(name, ENTRY_BYTES);
 
 	text_append(&name, deployment->provider_name, "/", deployment->upstream_model);
-	for (unsigned i = 0; provider && i < globs->count; i++)
-		if (slice_starts_with(slice_of_string(globs->list[i]), slice_of_string(provider->name)) &&
-			glob_match(globs->list[i], text_slice(&name)))
-			return true;
+	if (provider && model_index_may_list(settings->model_index, provider->name, text_slice(&name)))
+		return true;
 	for (unsigned i = 0; provider && !provider->kind->list_path && i < settings->model_count; i++)
 		if (settings->models[i].from_wildcard &&
 			&settings->providers[settings->models[i].deployments->provider] == provider)

@@ -19,18 +19,12 @@ static bool names_credential(
 	       slice_equal(slice_cut(&rest, ':'), slice_of_string(credential->name));
 }
 
-static bool has_upstream_name(const struct deployment_settings *deployment, const char *name)
-{
-	return strcmp(name, deployment->upstream_model) == 0 ||
-	       (deployment->bedrock.plain_model && strcmp(name, deployment->bedrock.plain_model) == 0);
-}
-
 bool failover_names(const char *entry, const struct deployment_option *option)
 {
 	const char *colon = strchr(entry, ':');
 
 	return names_credential(entry, option->provider, option->credential) &&
-	       (!colon || has_upstream_name(option->deployment, colon + 1));
+	       (!colon || deployment_is_called(option->deployment, colon + 1));
 }
 
 static const struct failover *find(
@@ -76,7 +70,7 @@ static bool take_declared(
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		const struct deployment_settings *deployment = &model->deployments[i];
 
-		if (deployment->provider != provider || (upstream && !has_upstream_name(deployment, upstream)))
+		if (deployment->provider != provider || (upstream && !deployment_is_called(deployment, upstream)))
 			continue;
 		failover->model = model;
 		failover->deployment = *deployment;

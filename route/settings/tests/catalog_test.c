@@ -256,7 +256,7 @@ static const struct model_settings *find(const struct settings *settings, const 
 static void a_wildcard_yields_to_declared_models(void **)
 {
 	struct settings *settings = load("",
-		"{ id: 'ai/gpt-4*', provider: p, fallback: [ai/gpt-4o-mini] },"
+		"{ id: 'ai/gpt-4*', provider: p, fallback: [gpt-4o-mini] },"
 		"{ id: ai/gpt-4o, provider: p, aliases: [ai/gpt-4.1], price: { input: 7, output: 7 } },"
 		"{ id: 'vectors-*', provider: p, upstream_model: 'text-embedding-3-*' }",
 		NULL);

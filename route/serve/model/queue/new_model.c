@@ -6,18 +6,9 @@
 #include "route/serve/model/queue/queue.h"
 
 #include "core/clock.h"
-#include "core/glob.h"
 
 #define POLL_NS (50 * NS_PER_MS)
 #define WAIT_MAX_NS (10 * NS_PER_S) /* one provider may take half of it */
-
-static bool fits_wildcard(const struct settings *settings, struct slice name)
-{
-	for (unsigned i = 0; i < settings->routing.listable_names.count; i++)
-		if (glob_match(settings->routing.listable_names.list[i], name))
-			return true;
-	return false;
-}
 
 /*
  * Whether a rule, an endpoint or `auto` may choose the call's model. Such a call may be served without a model of its
@@ -46,7 +37,8 @@ bool new_model_is_possible(const struct model_call *call)
 	const struct request *request = call->request;
 
 	return !model_index_find(request->snapshot->model_index, call->model_name) && !call->body.list_wait &&
-	       !request->internal && fits_wildcard(request->settings, call->model_name) && !may_get_other_model(call);
+	       !request->internal && model_index_may_list(request->snapshot->model_index, nullptr, call->model_name) &&
+	       !may_get_other_model(call);
 }
 
 static bool has_arrived(const struct model_call *call)

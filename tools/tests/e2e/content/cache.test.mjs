@@ -233,6 +233,8 @@ const hits = {
       assert.equal((await world.admin("DELETE", `/admin/cache?${query}`)).deleted, 1, query);
       assert.deepEqual([await world.status(...request), await world.status("stays")], ["miss", "hit"]);
     }
+    await world.admin("DELETE", "/admin/cache?model=fir*");
+    assert.equal(await world.status(...requests["model=first"]), "miss", "a glob matches the short name too");
     assert.match(JSON.stringify(await world.admin("GET", "/admin/audit")), /cache\.purge/);
   },
   async "PATCH changes the settings"(world) {
