@@ -306,6 +306,8 @@ bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, 
 	scope->meter = entry->budget;
 	if (is_new && may_miss_calls(b, scope->place))
 		limit_recount_add(b->book, b->settings, entry);
+	if (is_user && b->store && !user_join_accounts(b, entry))
+		return false;
 	if (is_new)
 		take_for_told(b, scope);
 	return !CONFIG(CLUSTER) || !b->book->cluster || limit_notify_budget(b, scope, is_new);

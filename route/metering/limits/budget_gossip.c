@@ -6,7 +6,8 @@
  *
  * The node that is asked knows the others' spend some seconds late. So each node answers a new round with its own spend
  * at that moment. The sum of these is forgiven, or the asker's total while answers are missing.
- * A release asks for no parts: it frees what the operator saw.
+ * A release asks for no parts: it frees what the operator saw. Nor does the reset of a user whose other ids have a part
+ * in it, since a node without that user's meter could not take that part off the sum.
  */
 #include "route/cluster/confirmation.h"
 #include "route/cluster/origin.h"
@@ -92,24 +93,32 @@ static int64_t own_part_nusd(const struct limit_book *book, const struct budget_
 	return MAX(*terms.meter.used + MIN(terms.meter.share->offset, 0), 0);
 }
 
+static struct shared_reset own_record(const struct limit_book *book, struct slice id)
+{
+	return read_reset(
+		gossip_get(cluster_gossip(book->cluster), RECORD_CLASS_BUDGET, id, cluster_self(book->cluster)->id));
+}
+
+/* Without a `round`, this node's answer to an earlier one stays. */
 static uint64_t write_reset(struct limit_book *book, const struct budget_reset *reset, uint64_t round)
 {
 	char id[BUDGET_RECORD_ID_BYTES], bytes[4 * PACK_VARINT_BYTES_MAX];
+	struct shared_reset own = own_record(book, budget_record_id(id, reset->name, reset->part));
 	struct packer value = PACKER(bytes);
 
+	if (round || own.first_day != reset->first_day)
+		own = (struct shared_reset){.round = round, .own_nusd = round ? own_part_nusd(book, reset) : 0};
 	pack_varint(&value, reset->first_day);
-	pack_varint(&value, round);
+	pack_varint(&value, own.round);
 	pack_varint(&value, (uint64_t)reset->nusd);
-	pack_varint(&value, round ? (uint64_t)own_part_nusd(book, reset) : 0);
+	pack_varint(&value, (uint64_t)own.own_nusd);
 	return write_record(book, budget_record_id(id, reset->name, reset->part), packed(&value), end_day_of(reset));
 }
 
 static void follow_reset(struct limit_book *book, struct slice id, uint64_t name, unsigned part)
 {
 	const struct gossip *gossip = cluster_gossip(book->cluster);
-	struct shared_reset all = merged_reset(gossip, id, part);
-	struct shared_reset own =
-		read_reset(gossip_get(gossip, RECORD_CLASS_BUDGET, id, cluster_self(book->cluster)->id));
+	struct shared_reset all = merged_reset(gossip, id, part), own = own_record(book, id);
 	struct budget_reset reset = {name, part, all.first_day, MAX(all.total_nusd, all.own_nusd), NULL};
 
 	if (all.round && (own.first_day != all.first_day || own.round < all.round) && cluster_speaks(book->cluster) &&
@@ -216,8 +225,8 @@ void budget_gossip_reset(struct limit_reset *reset)
 	}
 	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
 		reset->applied &= write_reset(book, at->value, 0) != 0;
-	reset->seq =
-		write_reset(book, &reset->forgiven, reset->forgiven.part < BUDGET_PART_RELEASES ? all.round + 1 : 0);
+	reset->seq = write_reset(book, &reset->forgiven,
+		reset->forgiven.part < BUDGET_PART_RELEASES && !reset->is_joined ? all.round + 1 : 0);
 	reset->applied &= reset->seq != 0;
 	reset->deadline_ns = shard_now_ns(reset->thread) + CONFIRMATION_WAIT_NS;
 	list_append(&book->states.resets, &reset->link);

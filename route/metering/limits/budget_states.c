@@ -34,6 +34,7 @@ void budget_states_fini(struct budget_states *states)
 	trie_fini(&states->states);
 	trie_fini(&states->zones);
 	trie_fini(&states->meters);
+	trie_fini(&states->joins);
 	pthread_mutex_destroy(&states->lock);
 }
 
@@ -155,32 +156,66 @@ static int64_t amount_in(const struct budget_reset *reset, uint32_t first_day)
 /* Returns what a window's reset has forgiven. Without one, that is the negative of its carried spend. */
 static int64_t reset_in(const struct budget_state *state, enum budget_window window, uint32_t first_day)
 {
-	const struct budget_reset *reset = &state->resets[BUDGET_PART_RESETS + window];
-
-	return reset->first_day == first_day ? reset->nusd
-					     : -amount_in(&state->resets[BUDGET_PART_CARRIED + window], first_day);
+	if (!state)
+		return 0;
+	if (state->resets[BUDGET_PART_RESETS + window].first_day == first_day)
+		return state->resets[BUDGET_PART_RESETS + window].nusd;
+	return -amount_in(&state->resets[BUDGET_PART_CARRIED + window], first_day);
 }
 
-/* Forgives the sum of a window's parts in the accounts. The meter, if given, also notes the release. */
-static void forgive(
-	struct budget_accounts *accounts, struct budget_meter *meter, const struct budget_state *state, unsigned part)
-{
-	enum budget_window window = budget_part_window(part);
-	uint32_t first_day = state->resets[part].first_day, period = budget_period(window, first_day);
-	int64_t released_nusd = amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day);
-	int64_t reset_nusd = reset_in(state, window, first_day);
+enum join_side { JOIN_OTHERS, JOIN_USERS };
 
+/* Walks the budgets of a user's other ids, or those of the users who have this id. `*at` is 0 at first. */
+static bool next_joined(const struct budget_states *states, enum join_side side, uint64_t name, uint64_t *at)
+{
+	const uint64_t key[] = {side, name, *at};
+	const struct trie_entry *entry = trie_after(&states->joins, slice_of(key, sizeof(key)));
+
+	if (!entry || !slice_starts_with(entry->name, slice_of(key, 2 * sizeof(*key))))
+		return false;
+	memcpy(at, entry->name.data + 2 * sizeof(*key), sizeof(*at));
+	return true;
+}
+
+static struct budget_meter *find_meter(const struct budget_states *states, uint64_t name)
+{
+	return trie_get(&states->meters, slice_of(&name, sizeof(name)));
+}
+
+/* Returns the first day of the latest window in which `state` has forgiven something, or `day` if that is later. */
+static uint32_t latest_day(const struct budget_state *state, enum budget_window window, uint32_t day)
+{
+	for (unsigned part = window; state && part < BUDGET_PART_BALANCE; part += BUDGET_WINDOWS)
+		if (state->resets[part].first_day > day && !is_void(window, state->resets[part].first_day))
+			day = state->resets[part].first_day;
+	return day;
+}
+
+/* Forgives the sum of a window's parts in the accounts. Their meter, if they have one, also notes the parts. */
+static void forgive(
+	const struct budget_states *states, uint64_t name, struct budget_accounts *accounts, enum budget_window window)
+{
+	const struct budget_state *state = find(states, name);
+	struct budget_meter *meter = find_meter(states, name);
+	uint32_t first_day = latest_day(state, window, 0), period;
+	int64_t released_nusd, reset_nusd, joined_nusd = 0;
+
+	for (uint64_t other = 0; next_joined(states, JOIN_OTHERS, name, &other);)
+		first_day = latest_day(find(states, other), window, first_day);
 	if (!first_day)
 		return;
-	for (const struct budget_reset *other = &state->resets[window]; other < &state->resets[BUDGET_PART_BALANCE];
-		other += BUDGET_WINDOWS)
-		if (other->first_day > first_day && !is_void(window, other->first_day))
-			return;
+	for (uint64_t other = 0; next_joined(states, JOIN_OTHERS, name, &other);)
+		joined_nusd = add_nusd(joined_nusd, reset_in(find(states, other), window, first_day));
+	period = budget_period(window, first_day);
+	released_nusd = state ? amount_in(&state->resets[BUDGET_PART_RELEASES + window], first_day) : 0;
+	reset_nusd = add_nusd(reset_in(state, window, first_day), joined_nusd);
+	if (meter)
+		meter->joined_nusd[window] = joined_nusd;
 	if (released_nusd && meter)
 		budget_release(meter, window, period, released_nusd);
 	budget_forgive(accounts, window, period, add_nusd(reset_nusd, released_nusd));
-	if (reset_nusd < 0) /* Nothing else lowers what is forgiven. */
-		accounts->forgiven_nusd[window] = released_nusd + reset_nusd;
+	if (reset_nusd < 0 || joined_nusd) /* Only carried spend lowers what is forgiven. */
+		accounts->forgiven_nusd[window] = add_nusd(reset_nusd, released_nusd);
 }
 
 static void apply(struct limit_book *book, struct budget_state *state, const struct budget_reset *reset)
@@ -196,8 +231,10 @@ static void apply(struct limit_book *book, struct budget_state *state, const str
 	if (memory && kind == ACCOUNT_BALANCE)
 		balance_release(memory, reset->nusd);
 	else if (memory)
-		forgive(memory, trie_get(&book->states.meters, slice_of(&state->name, sizeof(state->name))), state,
-			reset->part);
+		forgive(&book->states, state->name, memory, budget_part_window(reset->part));
+	for (uint64_t user = 0; next_joined(&book->states, JOIN_USERS, state->name, &user);)
+		forgive(&book->states, user, find_meter(&book->states, user)->accounts,
+			budget_part_window(reset->part));
 }
 
 bool budget_reset_replaces(const struct budget_reset *reset, const struct budget_reset *known)
@@ -231,16 +268,32 @@ bool budget_states_take_reset(struct limit_book *book, const struct budget_reset
 
 bool budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter)
 {
-	const struct budget_state *state;
 	bool is_listed;
 
 	pthread_mutex_lock(&book->states.lock);
 	is_listed = trie_put(&book->states.meters, slice_of(&name, sizeof(name)), meter, NULL);
-	state = find(&book->states, name);
-	for (unsigned part = 0; state && part < BUDGET_PART_BALANCE; part++)
-		forgive(meter->accounts, meter, state, part);
+	for (enum budget_window window = 0; is_listed && window < BUDGET_WINDOWS; window++)
+		forgive(&book->states, name, meter->accounts, window);
 	pthread_mutex_unlock(&book->states.lock);
 	return is_listed;
+}
+
+bool budget_states_join(
+	struct limit_book *book, struct budget_meter *meter, uint64_t other, struct budget_meter **found)
+{
+	const uint64_t name = limit_accounts_name(meter->accounts);
+	const uint64_t of_user[] = {JOIN_OTHERS, name, other}, of_other[] = {JOIN_USERS, other, name};
+	struct budget_states *states = &book->states;
+	bool good;
+
+	pthread_mutex_lock(&states->lock);
+	good = find_meter(states, name) && trie_put(&states->joins, slice_of(of_other, sizeof(of_other)), NULL, NULL) &&
+	       trie_put(&states->joins, slice_of(of_user, sizeof(of_user)), NULL, NULL);
+	for (enum budget_window window = 0; good && window < BUDGET_WINDOWS; window++)
+		forgive(states, name, meter->accounts, window);
+	*found = find_meter(states, other);
+	pthread_mutex_unlock(&states->lock);
+	return good;
 }
 
 void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance)

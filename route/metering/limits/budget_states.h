@@ -48,6 +48,7 @@ struct budget_states {
 	pthread_mutex_t lock;
 	struct trie states, zones;
 	struct trie meters; /* all, by name; a release looks for its own among them */
+	struct trie joins;  /* of a user's budget with those of their other ids, from both sides */
 	struct list unstored, unshared;
 	_Atomic uint32_t reset_end_day;       /* every window that was reset has ended before it */
 	_Atomic uint32_t last_release_s;      /* the latest `runs_released_s` */
@@ -113,6 +114,13 @@ const _Atomic uint32_t *budget_states_runs_released(struct limit_book *book, con
 /* Give a new meter or balance what was forgiven before. False: out of memory. */
 bool budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter);
 void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance);
+
+/*
+ * Has a user's meter count what is reset or carried in the budget `other`, for as long as it lives: it keeps that id's
+ * spend as long. `*found` becomes the other's meter, or NULL. False: out of memory.
+ */
+bool budget_states_join(
+	struct limit_book *book, struct budget_meter *meter, uint64_t other, struct budget_meter **found);
 
 /*
  * Sets entry->calendar for that zone, which is NULL for UTC. `in_use`: calls have been held against its windows in this

@@ -118,6 +118,8 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, st
 
 	b->key = &anybody;
 	b->workspace = limit_subject_of(table, &anybody)->workspace;
+	if (entry->budget_place == BUDGET_USER && b->workspace)
+		user_join_accounts(b, entry); /* If memory is out, the next recount does it. */
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
 		raised |= recount_window(b, entry, window, moment);
 	b->key = NULL;

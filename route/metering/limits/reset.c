@@ -28,15 +28,23 @@ static void prepare(struct limit_reset *reset, struct budget_reset forgiven)
 	reset->record = budget_reset_record(&forgiven, reset->id, reset->value);
 }
 
+static int64_t joined_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t first_day)
+{
+	return meter->accounts->forgiven_period[window] == budget_period(window, first_day) ? meter->joined_nusd[window]
+											    : 0;
+}
+
 void limit_reset_prepare(
 	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
 	uint32_t first_day = budget_first_day(window, budget_day(meter, window, moment));
 	int64_t before_nusd = budget_reset_nusd(meter, window, budget_period(window, first_day));
 	int64_t booked_nusd = budget_booked_nusd(meter, window, moment);
+	int64_t of_others_nusd = joined_nusd(meter, window, first_day);
+	int64_t own_nusd = MAX(booked_nusd, before_nusd) - of_others_nusd;
 
-	prepare(reset,
-		of_account(meter->accounts, BUDGET_PART_RESETS + window, first_day, MAX(booked_nusd, before_nusd)));
+	reset->is_joined = of_others_nusd != 0;
+	prepare(reset, of_account(meter->accounts, BUDGET_PART_RESETS + window, first_day, MAX(own_nusd, 0)));
 }
 
 /*
@@ -70,8 +78,9 @@ void limit_carry_prepare(struct limit_reset *reset, const struct budget_meter *m
 	uint32_t moment, int64_t nusd)
 {
 	uint32_t first_day = budget_first_day(window, budget_day(meter, window, moment));
+	int64_t own_nusd = nusd + MIN(joined_nusd(meter, window, first_day), 0);
 
-	prepare(reset, of_account(meter->accounts, BUDGET_PART_CARRIED + window, first_day, nusd));
+	prepare(reset, of_account(meter->accounts, BUDGET_PART_CARRIED + window, first_day, MAX(own_nusd, 0)));
 }
 
 void limit_release_prepare_balance(

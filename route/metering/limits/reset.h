@@ -5,6 +5,8 @@
  *
  * Carried spend is what another gateway has spent in a window. It is forgiven in reverse, until the window is reset.
  *
+ * What was reset or carried under a user's other ids is added to their own, so a later reset stores only the rest.
+ *
  * A release forgives the unaccounted money of a window, or of a balance, in the same way. Runs cannot be listed, so a
  * release of all that a workspace holds notes its time, and each run looks at that (route/metering/runs/table.h).
  */
@@ -51,6 +53,7 @@ struct limit_reset {
 	size_t released_count; /* by limit_release_all_start(): the windows and balances that held something */
 	char *unconfirmed;     /* as route/cluster/confirmation.h lists them, for done() to free; NULL: no cluster */
 	/* The rest is private. */
+	bool is_joined; /* a user's other ids have a part in what is forgiven */
 	struct letter message;
 	struct limit_book *book;
 	struct shard *shard, *thread;

@@ -431,11 +431,27 @@ static bool add_accounts(const struct limit_book *book, struct budget_accounts *
 	return share && share->attached;
 }
 
+/* Returns what resets have forgiven under a user's other ids, less what was carried there. */
+static int64_t joined_reset_nusd(
+	struct limit_book *book, struct user_bound whose, enum budget_window window, uint32_t first_day)
+{
+	struct user_id_walk walk = {&(struct limit_binding){.book = book}, whose.workspace, .user = whose.user};
+	int64_t nusd = 0;
+
+	for (uint64_t account; user_next_account(&walk, whose.match, &account);)
+		nusd = add_nusd(nusd, budget_states_amounts(book, account, window, first_day).reset_nusd);
+	return nusd;
+}
+
 /* `meter` is that of the account `hash`, or NULL. */
-static struct user_standing standing_of(struct limit_book *book, const struct budget_meter *meter, uint64_t hash,
-	enum budget_window window, struct budget_span span, int64_t receipts_nusd)
+static struct user_standing standing_of(struct limit_book *book, struct user_bound whose,
+	const struct budget_meter *meter, uint64_t hash, enum budget_window window, struct budget_span span,
+	int64_t receipts_nusd)
 {
 	const struct budget_amounts known = budget_states_amounts(book, hash, window, span.first_day);
+	const int64_t reset_nusd =
+		meter ? budget_reset_nusd(meter, window, budget_period(window, span.first_day))
+		      : add_nusd(known.reset_nusd, joined_reset_nusd(book, whose, window, span.first_day));
 	struct user_standing all = {0};
 	struct budget_accounts *accounts;
 
@@ -446,7 +462,7 @@ static struct user_standing standing_of(struct limit_book *book, const struct bu
 	/* `elsewhere` is not renewed once the share is attached, and may have counted a restored store twice. */
 	if (!accounts || !add_accounts(book, accounts, window, span.first_day, &all))
 		all.spent_nusd = MAX(all.spent_nusd, known.elsewhere.booked_nusd);
-	all.spent_nusd = MAX(all.spent_nusd - known.reset_nusd, 0);
+	all.spent_nusd = MAX(all.spent_nusd - reset_nusd, 0);
 	all.unaccounted_nusd = MAX(all.unaccounted_nusd - known.released_nusd, 0);
 	return all;
 }
@@ -459,7 +475,8 @@ struct user_standing limit_user_standing(struct limit_book *book, const char *wo
 
 	if (!user && !user_account(workspace, name, NULL, &hash))
 		return (struct user_standing){.spent_nusd = receipts_nusd};
-	return standing_of(book, user ? user->budget : NULL, hash, window, span, receipts_nusd);
+	return standing_of(book, (struct user_bound){.workspace = workspace, .user = name}, user ? user->budget : NULL,
+		hash, window, span, receipts_nusd);
 }
 
 struct user_standing limit_user_bound_standing(struct limit_book *book, const struct store *store,
@@ -471,6 +488,7 @@ struct user_standing limit_user_bound_standing(struct limit_book *book, const st
 
 	if (!user_account(bound.workspace, bound.user, bound.match, &name.account))
 		return (struct user_standing){0};
-	return standing_of(book, user ? limit_find_bound(user->budget, bound.match) : NULL, name.account, window, span,
+	return standing_of(book, bound, user ? limit_find_bound(user->budget, bound.match) : NULL, name.account, window,
+		span,
 		store ? limit_bound_spend_nusd(&b, &name, span.start, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) : 0);
 }

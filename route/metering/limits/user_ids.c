@@ -1,11 +1,14 @@
 /*
  * One meter for a user with several ids. Receipts keep the name that a call brought, so a meter that is made or
- * recounted adds up the store's counters of all those names.
+ * recounted adds up the store's counters of all those names, and takes in what else their accounts have.
  */
 #include "route/metering/limits/bind.h"
 
+#include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/limits/recount.h"
+#include "route/metering/limits/unaccounted.h"
+#include "route/metering/money/budget_recovery.h"
 #include "store/store.h"
 
 #include <ctype.h>
@@ -76,7 +79,8 @@ const char *user_id_next(struct user_id_walk *walk)
 		walk->has_begun = true;
 		return id;
 	}
-	while (strchr(id, '@') && store_next_spelling(walk->binding->store, walk->workspace, id, walk->spelling))
+	while (walk->binding->store && strchr(id, '@') &&
+		store_next_spelling(walk->binding->store, walk->workspace, id, walk->spelling))
 		if (strcmp(walk->spelling, id) != 0)
 			return walk->spelling;
 	walk->spelling[0] = '\0';
@@ -103,6 +107,38 @@ bool user_account(const char *workspace, const char *user, const char *match, ui
 		limit_name(name, LIMIT_USER, slice_of_string(workspace),
 			match ? limit_bound_id(id, BUDGET_USER, user, match) : user),
 		account);
+}
+
+bool user_next_account(struct user_id_walk *walk, const char *match, uint64_t *account)
+{
+	if (!walk->has_begun)
+		user_id_next(walk);
+	for (const char *id; (id = user_id_next(walk));)
+		if (!walk->first_day && user_account(walk->workspace, id, match, account))
+			return true;
+	return false;
+}
+
+/* Without a slot, a crash would lose the unaccounted money. So that stays where it is until the user has a budget. */
+bool user_join_accounts(const struct limit_binding *b, const struct limit_entry *entry)
+{
+	struct budget_meter *meter = entry->budget, *other;
+	const struct slice name = meter->match ? bound_name_of(entry).scope : slice_of_string(meter->id);
+	char user[NAME_BYTES_MAX];
+	struct user_id_walk walk = {b, limit_entry_workspace(entry), .user = user};
+
+	*(char *)mempcpy(user, name.data, name.size) = '\0';
+	for (uint64_t account; user_next_account(&walk, meter->match, &account);) {
+		if (!budget_states_join(b->book, meter, account, &other))
+			return false;
+		if (!other || !other->kept || !meter->kept ||
+			!budget_pass_lost(other, meter, budget_moment(clock_wall_ns())))
+			continue;
+		limit_watch(b->book, meter);
+		if (CONFIG(CLUSTER) && b->book->cluster && !limit_report_spend(b, meter, USER_WINDOWS))
+			return false;
+	}
+	return true;
 }
 
 /* ---- a change of the links ---- */
@@ -138,7 +174,8 @@ static bool take_over_spend(
 		.terms = {.budget = workspace->users.budget, .limits = workspace->users.limits}};
 	const struct limit_binding b = {.book = binder->book, .store = binder->store, .workspace = workspace};
 
-	if (!limit_user_find(b.book, workspace->id, id) && !user_has_spent(&b, id))
+	if (!limit_user_find(b.book, workspace->id, id) && !limit_user_find(b.book, workspace->id, user) &&
+		!user_has_spent(&b, id))
 		return true;
 	limit_user_bind(&binding);
 	if (binding.result < 0)

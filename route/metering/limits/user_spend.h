@@ -85,7 +85,7 @@ constexpr uint32_t USER_SPEND_DAYS = 32; /* a month, and a day for time zones */
 
 /*
  * user_ids.c: walks the names under which a user may have receipts. It starts with the first three members set, and the
- * binding needs its book and its store. Any thread but a shard's.
+ * binding needs its book, and its store for other spellings. Any thread but a shard's.
  */
 struct user_id_walk {
 	const struct limit_binding *binding;
@@ -100,6 +100,10 @@ const char *user_id_next(struct user_id_walk *walk); /* `user` itself comes firs
 bool user_has_spent(const struct limit_binding *binding, const char *user); /* lately, in the binding's workspace */
 /* Finds the name of a user's account, or with a `match` that of their bound by model. */
 bool user_account(const char *workspace, const char *user, const char *match, uint64_t *account);
+/* Finds the next such account of their other ids. That of an address which has changed hands is somebody else's. */
+bool user_next_account(struct user_id_walk *walk, const char *match, uint64_t *account);
+/* Gives a user's budget the resets, carried spend and unaccounted money of their other ids. */
+bool user_join_accounts(const struct limit_binding *binding, const struct limit_entry *entry);
 const char *user_of_id(const struct limit_book *book, const char *id, char memory[static 512]);
 
 /* user_leftovers.c */

@@ -81,6 +81,7 @@ struct budget_meter {
 	/* The part of what is forgiven that was unaccounted. The accounts' fixed form has no room for it. */
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
+	_Atomic int64_t joined_nusd[BUDGET_WINDOWS]; /* the part that was reset or carried under a user's other ids */
 	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
 	struct lone_excess lone;      /* on the owner shard */
 	int64_t held_nusd, told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */

@@ -138,6 +138,28 @@ void budget_lose(const struct budget_scope *scope, uint32_t moment, int64_t nusd
 	}
 }
 
+/* A crash in between counts it twice rather than not at all. A cluster's record of an account never falls. */
+bool budget_pass_lost(struct budget_meter *from, struct budget_meter *to, uint32_t moment)
+{
+	struct reservation *kept = from->kept;
+	bool has_passed = false;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		const uint32_t period = budget_period_at(from, window, moment);
+		const int64_t nusd = kept->lost[window].nusd - budget_released_nusd(from, window, period);
+
+		if (kept->lost[window].period != period || nusd <= 0)
+			continue;
+		add_to(&account_of(to, window, moment)->lost_nusd, nusd);
+		lose(to->kept, window, period, nusd);
+		kept->lost[window].nusd -= nusd;
+		if (!from->shares)
+			account_of(from, window, moment)->lost_nusd -= nusd;
+		has_passed = true;
+	}
+	return has_passed;
+}
+
 /*
  * Counts what the last process had reserved of a balance as lost. A release proves that so much was lost, even if the
  * file has been replaced. A cluster has its own record.

@@ -40,6 +40,9 @@ void budget_free_interrupted(struct budget_meter *meter, struct reservation *kep
 /* Keeps `nusd` as unaccounted. Call it before budget_settle(), so that the money is never free. */
 void budget_lose(const struct budget_scope *scope, uint32_t moment, int64_t nusd);
 
+/* Moves what a meter holds as unaccounted to another. Both have a slot. False: it holds nothing. Any thread. */
+bool budget_pass_lost(struct budget_meter *from, struct budget_meter *to, uint32_t moment);
+
 /*
  * Raises an account that is in use to what its receipts come to. Some of those may be of calls that have not settled
  * yet, so what is reserved is left out. Returns what it has added. Any thread.

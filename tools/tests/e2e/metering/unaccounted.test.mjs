@@ -42,7 +42,31 @@ async function restart(node) {
   await node.start();
 }
 
+// A crash cuts off a call under an id that an admin then links to a person.
+const linkedAfterCrash = (build, options) =>
+  withExactMoney(
+    build,
+    { ...options, extra: "workspaces: [{ id: default, users: { header: x-user, budget: { monthly_usd: 0.01 } } }]" },
+    async ({ nodes: [node] }, provider) => {
+      const as = (user) => ({ headers: { "x-user": user } }),
+        held = async () => (await node.admin("GET", "/admin/people/ada")).json.windows[0].unaccounted_usd;
+      await served(node, KEY, 100, as("ada"));
+      await crashDuring(node, provider, KEY, 600, as("ada@example.com"));
+      assert.equal((await node.admin("POST", "/admin/people/ada/link", { id: "ada@example.com" })).status, 200);
+      await useUp([node], KEY, 100, as("ada"));
+      assert.equal(provider.billedTokens, 1000);
+      await restart(node);
+      assert.equal((await call(node, KEY, 100, as("ada"))).status, 402);
+      await until(async () => (await held()) === 0.006, "the money is held once");
+      await release(node, { scope: "user", id: "ada@example.com", window: "monthly" });
+      await restart(node);
+      assert.equal(await useUp([node], KEY, 100, as("ada")), 600);
+    },
+  );
+
 const calls = {
+  "unaccounted money follows a link between a person's ids": ({ build }) => linkedAfterCrash(build, ALONE),
+
   "a balance keeps what a crash cut off, until it is released": ({ build }) =>
     withExactMoney(build, ALONE, async ({ nodes: [node] }, provider) => {
       await deposit(node, 0.01);
