@@ -92,10 +92,20 @@ uint64_t key_claims_issued_ns(const struct json_parser *claims)
 	return (uint64_t)seconds * NS_PER_S;
 }
 
+/* Whoever has got a leaver's address has their subject as their id: see route/control/tenancy/person_ids.h. */
+static bool is_subject(
+	const struct caller_settings *callers, const struct json_parser *claims, const char *id, struct person *person)
+{
+	return strchr(person->user, '@') &&
+	       person_make_id(callers, person->issuer, jwt_member_text(claims, 0, SLICE("sub")), person->user) &&
+	       strcmp(person->user, id) == 0;
+}
+
 bool key_claims_read(const struct caller_settings *callers, const struct json_parser *claims,
 	const struct personal_key_settings *key, uint64_t wall_ns, struct person *person)
 {
-	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD || strcmp(person->user, key->user) != 0 ||
+	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD ||
+		(strcmp(person->user, key->user) != 0 && !is_subject(callers, claims, key->user, person)) ||
 		person->projects || !person->key_rule || !person->key_rule->personal_keys)
 		return false;
 	if (key->team_chosen && !person_choose_team(claims, slice_of_string(key->team), person))

@@ -5,8 +5,6 @@
 #include "core/utf8.h"
 #include "route/settings/text.h"
 
-#include <strings.h>
-
 constexpr size_t LINKS_MAX = 2000000; /* all of them are in memory */
 
 static const struct person_ids *ids_of(const struct draft *d)
@@ -22,16 +20,12 @@ static char *copy_folded(struct draft *d, struct slice id)
 	return config_copy(&d->memory, person_fold(ids_of(d), id, memory));
 }
 
-/* Stages a link, in place of the one with its name. Without a verb, the audit log gets no record. False: refused. */
-static bool stage_link(struct draft *d, const char *verb, struct person_link *link)
+/* Stages a copy of `item`, in place of the one with its id. Without a verb, the audit log gets no record. */
+static bool stage_copy(struct draft *d, const char *verb, enum tenant_kind kind, const void *item, const char *id)
 {
-	struct tenant *before, *borrowed, *after = nullptr;
+	struct tenant *before = tenancy_stored(d->tenancy, kind, slice_of_string(id));
+	struct tenant *borrowed = tenant_of_declared(kind, item), *after = nullptr;
 
-	if (d->memory.failed)
-		return draft_refuse_memory(d);
-	tenant_person_digest(link->name, link->id);
-	before = tenancy_stored(d->tenancy, TENANT_LINK, slice_of_string(link->id));
-	borrowed = tenant_of_declared(TENANT_LINK, link);
 	if (borrowed) {
 		borrowed->meta =
 			before ? before->meta : (struct tenant_meta){.created_ns = tenancy_wall_ns(d->tenancy)};
@@ -41,21 +35,31 @@ static bool stage_link(struct draft *d, const char *verb, struct person_link *li
 	tenant_give(&borrowed);
 	if (!after)
 		return draft_refuse_memory(d);
-	draft_turn_to(d, TENANT_LINK);
+	draft_turn_to(d, kind);
 	return draft_commit(d, verb, 200, before, before ? &before->item : nullptr, after);
+}
+
+/* False, here and below: refused. */
+static bool stage_link(struct draft *d, const char *verb, struct person_link *link)
+{
+	if (d->memory.failed)
+		return draft_refuse_memory(d);
+	tenant_person_digest(link->name, link->id);
+	return stage_copy(d, verb, TENANT_LINK, link, link->id);
 }
 
 /* ---- an address that changes hands ---- */
 
-static bool give_key_to(struct draft *d, const struct key_settings *key, const char *person)
+/* These take the address's new link, which has its earlier holder. A later key was made for the new one. */
+static bool leave_key(struct draft *d, const struct key_settings *key, const struct person_link *link)
 {
 	struct tenant *before = tenancy_stored(d->tenancy, TENANT_KEY, slice_of_string(key->id)), *after;
 
-	if (!before || key->revoked_at_ns) /* The file says whose a declared key is. */
-		return true;
+	if (!before || key->revoked_at_ns || before->meta.created_ns > link->passed_ns)
+		return true; /* The file says whose a declared key is. */
 	after = tenant_copy(before, d->tenancy->json);
 	if (after)
-		after->item.key.user = config_copy(&after->memory, slice_of_string(person));
+		after->item.key.user = config_copy(&after->memory, slice_of_string(link->earlier));
 	if (!after || !after->item.key.user) {
 		tenant_give(&after);
 		return draft_refuse_memory(d);
@@ -65,41 +69,70 @@ static bool give_key_to(struct draft *d, const struct key_settings *key, const c
 	return draft_commit(d, "update", 200, before, key, after);
 }
 
-/* The keys under the address, and the ids that were linked to it, stay with whoever has had it. */
-static bool leave_behind(struct draft *d, const struct person_link *held)
+/* What is in force at the row's place includes what the earlier holder has there under other ids. */
+static bool leave_settings(struct draft *d, const struct person_settings *row, const struct person_link *link)
+{
+	struct person_settings kept = *people_find(&d->tenancy->config->tenants->people, person_place_of(row));
+
+	if (container_of(row, struct tenant, item.person)->meta.updated_ns >= link->passed_ns)
+		return true;
+	kept.user = link->earlier;
+	tenant_person_id(&kept, kept.id);
+	return stage_copy(d, "merge", TENANT_PERSON, &kept, kept.id);
+}
+
+/* The keys and settings under the address, and the ids that were linked to it, stay with whoever has had it. */
+static bool leave_behind(struct draft *d, const struct person_link *link)
 {
 	const struct tenant_index *index = d->tenancy->config->tenants;
-	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk keys = tenant_keys_in_any_case(index, TENANT_KEY, held->name, digest);
+	const struct slice name = slice_of_string(link->name);
+	const struct person_id_list address = {
+		.count = 1, .of = {{link->name, person_link_of(&index->people.ids, name)}}};
+	struct person_row_walk rows = {&index->people, .ids = &address};
+	struct owned_walk keys = {index, TENANT_KEY, .ids = &address};
 	struct person_id_list ids;
-	bool good = true;
+	bool good = !d->memory.failed || draft_refuse_memory(d);
 
-	for (const struct key_settings *key; good && (key = tenant_walk_next(&keys));)
-		good = strcasecmp(key->user, held->name) != 0 || give_key_to(d, key, held->person);
-	person_list_ids(&index->people.ids, slice_of_string(held->name), &ids);
+	for (const struct key_settings *key; good && (key = owned_walk_next(&keys));)
+		good = leave_key(d, key, link);
+	for (const struct person_settings *row; good && (row = people_next_row(&rows));)
+		good = leave_settings(d, row, link);
+	person_list_ids(&index->people.ids, name, &ids);
 	for (unsigned i = 1; good && i < ids.count; i++) {
 		struct person_link moved = *ids.of[i].link;
 
-		moved.person = held->person;
-		good = strcmp(ids.of[i].link->person, held->name) != 0 || stage_link(d, nullptr, &moved);
+		moved.person = link->earlier;
+		good = strcmp(ids.of[i].link->person, link->name) != 0 || stage_link(d, nullptr, &moved);
 	}
 	return good;
 }
 
-/* Somebody who had only claimed the address may have made keys, which would call as its real holder. */
+/* Personal keys that have the address as their owner's id would call as its new holder. */
 static bool revoke_personal_keys(struct draft *d, const char *name)
 {
-	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk keys =
-		tenant_keys_in_any_case(d->tenancy->config->tenants, TENANT_PERSONAL_KEY, name, digest);
+	const struct person_id_list address = {.count = 1, .of = {{.name = name}}};
+	struct owned_walk keys = {d->tenancy->config->tenants, TENANT_PERSONAL_KEY, .ids = &address};
 	bool good = true;
 
-	for (const struct personal_key_settings *key; good && (key = tenant_walk_next(&keys));) {
+	for (const struct personal_key_settings *key; good && (key = owned_walk_next(&keys));) {
 		draft_turn_to(d, TENANT_PERSONAL_KEY);
-		good = strcasecmp(key->user, name) != 0 ||
-		       draft_remove(d, key, tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, keys.after));
+		good = draft_remove(d, key, tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, slice_of_string(key->id)));
 	}
 	return good;
+}
+
+/* An address that tokens have as their id passes between their subjects, as of the time when its holder left. */
+static bool pass(struct draft *d, const struct person_link *held, struct person_link *link)
+{
+	const bool is_own_id = link->spelling;
+	const char *earlier = is_own_id && strcmp(held->name, held->person) == 0 ? held->subject : held->person;
+
+	link->earlier = config_copy(&d->memory, slice_of_string(earlier));
+	link->passed_ns = is_own_id ? person_left_ns(ids_of(d), held) : tenancy_wall_ns(d->tenancy);
+	if (is_own_id)
+		link->person = link->subject;
+	return leave_behind(d, link) && (!is_own_id || revoke_personal_keys(d, link->name)) &&
+	       stage_link(d, "pass", link);
 }
 
 /* ---- what tokens and SCIM show ---- */
@@ -120,16 +153,18 @@ static bool take(struct draft *d, const struct person_claim *claim, enum claim_v
 
 	if (verdict == CLAIM_IDLE || (!held && ids_of(d)->links.count >= LINKS_MAX))
 		return true;
-	if (verdict == CLAIM_TAKES_OVER) {
-		link.earlier = config_copy(&d->memory, slice_of_string(held->person));
-		link.passed_ns = tenancy_wall_ns(d->tenancy);
-		return leave_behind(d, held) && stage_link(d, "pass", &link);
+	if (verdict == CLAIM_TAKES_OVER)
+		return pass(d, held, &link);
+	if (verdict == CLAIM_SHARES) {
+		link = *held;
+		link.subject = link.name;
+		return stage_link(d, nullptr, &link);
 	}
 	if (held && held->earlier && !is_own_id) {
 		link.earlier = config_copy(&d->memory, slice_of_string(held->earlier));
 		link.passed_ns = held->passed_ns;
 	}
-	return (!ousts || revoke_personal_keys(d, claim->name)) && stage_link(d, ousts ? "pass" : nullptr, &link);
+	return (!ousts || revoke_personal_keys(d, link.name)) && stage_link(d, ousts ? "pass" : nullptr, &link);
 }
 
 bool draft_claim(struct draft *d, const struct person_claim *claim)

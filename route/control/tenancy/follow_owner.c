@@ -104,13 +104,12 @@ bool draft_follow_owner(struct draft *d)
 		person_read(callers, json, tenancy_wall_ns(d->tenancy), &f.owner) != TOKEN_GOOD)
 		return false;
 	person_read_shown(callers, json, &f.owner, tenancy_wall_ns(d->tenancy), &shown);
-	if (person_borrows_address(&draft_index(d)->people.ids, &f.owner, &shown))
-		return false;
 	is_whole = key_claims_are_whole(&f.owner, json);
 	f.issued_ns = key_claims_issued_ns(json);
-	keys = tenant_personal_keys(d->tenancy->config->tenants, f.owner.user, digest);
 	d->in_stages = true;
 	good = draft_learn_token(d, &f.owner, &shown);
+	is_whole &= person_settle_id(&draft_index(d)->people.ids, &f.owner, &shown);
+	keys = tenant_personal_keys(d->tenancy->config->tenants, f.owner.user, digest);
 	while (good && is_whole && tenant_walk_next(&keys)) {
 		struct tenant *key = tenancy_stored(d->tenancy, TENANT_PERSONAL_KEY, keys.after);
 

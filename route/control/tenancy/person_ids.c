@@ -1,10 +1,13 @@
 #include "route/control/tenancy/person_ids.h"
 
+#include "core/clock.h"
 #include "core/list.h"
 #include "core/text.h"
 #include "route/control/tenancy/people.h"
+#include "route/control/tenancy/tenant.h"
 
 #include <strings.h>
+#include <sys/param.h>
 
 /* An admin can link two people who have links already. A longer chain is a ring that two nodes have closed at once. */
 constexpr unsigned CHAIN_MAX = 8;
@@ -145,28 +148,75 @@ static bool is_of_subject(const struct person_link *link, const char *subject)
 	return link->subject && subject && strcasecmp(link->subject, subject) == 0;
 }
 
+/* Whether the address is the id of tokens, and has passed to their subject. */
+static bool has_passed_to_subject(const struct person_link *link)
+{
+	return link->spelling && link->source == LINKED_BY_TOKEN && is_alias(link);
+}
+
+/* Returns the time just after an admin last disabled them in a whole workspace, or 0. */
+static uint64_t disabled_ns(const struct people *people, const char *person)
+{
+	struct person_id_list list;
+	struct person_row_walk rows = {people, .ids = &list};
+	uint64_t latest_ns = 0;
+
+	person_list_ids(&people->ids, slice_of_string(person), &list);
+	for (const struct person_settings *row; (row = people_next_row(&rows));)
+		if (row->disabled && !row->team)
+			latest_ns = MAX(latest_ns, container_of(row, struct tenant, item.person)->meta.updated_ns + 1);
+	return latest_ns;
+}
+
+static bool has_left(const struct person_ids *ids, const char *person)
+{
+	const struct people *people = container_of(ids, struct people, ids);
+
+	return disabled_ns(people, person) || scim_blocker(&people->scim, slice_of_string(person));
+}
+
+/* SCIM lifts its block when a newcomer gets the name. A user who had left before the link was made is a third one. */
+uint64_t person_left_ns(const struct person_ids *ids, const struct person_link *link)
+{
+	const struct people *people = container_of(ids, struct people, ids);
+	const struct slice name = slice_of_string(link->name);
+	const uint64_t scim_ns = scim_given_up_ns(&people->scim, name);
+	const bool is_theirs = scim_ns > MAX(link->issued_ns, link->passed_ns) || scim_blocker(&people->scim, name);
+
+	return MAX(disabled_ns(people, link->person), is_theirs ? scim_ns + 1 : 0);
+}
+
+/*
+ * An issuer may give one person a subject for each application. So another subject is another person only after the
+ * holder has left, and if they have never shown a second one. A subject that is an address can be nobody's id.
+ * Tokens tell their time only in seconds.
+ */
+static enum claim_verdict judge_subject(
+	const struct person_ids *ids, const struct person_link *link, const struct person_claim *claim)
+{
+	uint64_t left_ns;
+
+	if (is_of_subject(link, claim->subject) || person_is_address(slice_of_string(link->subject)))
+		return CLAIM_IDLE;
+	left_ns = person_left_ns(ids, link);
+	if (!left_ns)
+		return has_passed_to_subject(link) ? CLAIM_IDLE : CLAIM_SHARES;
+	if (claim->issued_ns + NS_PER_S <= left_ns || person_is_address(slice_of_string(claim->subject)))
+		return CLAIM_IDLE;
+	return has_left(ids, claim->subject) ? CLAIM_IDLE : CLAIM_TAKES_OVER;
+}
+
 /* Whoever has an address as their very id gets it back from anybody who had it only as a further one. */
-static enum claim_verdict judge_own_id(const struct person_link *link, const struct person_claim *claim)
+static enum claim_verdict judge_own_id(
+	const struct person_ids *ids, const struct person_link *link, const struct person_claim *claim)
 {
 	if (claim->is_unverified)
 		return link->subject ? CLAIM_IDLE : CLAIM_TAKES;
 	if (link->is_unverified)
 		return claim->issued_ns ? CLAIM_TAKES : CLAIM_IDLE;
+	if (link->spelling && link->subject)
+		return judge_subject(ids, link, claim);
 	return !link->subject || (is_alias(link) && !is_of_subject(link, claim->subject)) ? CLAIM_TAKES : CLAIM_IDLE;
-}
-
-/* Whether SCIM has blocked them, or an admin has disabled them in a whole workspace. */
-static bool has_left(const struct person_ids *ids, const char *person)
-{
-	const struct people *people = container_of(ids, struct people, ids);
-	struct person_id_list list;
-	struct person_row_walk rows = {people, .ids = &list};
-
-	person_list_ids(ids, slice_of_string(person), &list);
-	for (const struct person_settings *row; (row = people_next_row(&rows));)
-		if (row->disabled && !row->team)
-			return true;
-	return scim_blocker(&people->scim, slice_of_string(person));
 }
 
 /*
@@ -199,7 +249,7 @@ enum claim_verdict person_judge_claim(const struct person_ids *ids, const struct
 	if (link && link->source == LINKED_BY_ADMIN)
 		return CLAIM_IDLE;
 	if (claim->name == claim->person)
-		return link ? judge_own_id(link, claim) : CLAIM_TAKES;
+		return link ? judge_own_id(ids, link, claim) : CLAIM_TAKES;
 	if (person_is_same(ids, slice_of_string(claim->name), slice_of_string(claim->person)))
 		return CLAIM_IDLE;
 	person_list_ids(ids, slice_of_string(claim->person), &list);
@@ -213,18 +263,27 @@ static bool reads_email(const struct claim_rule *rule)
 	return rule && rule->claim && strcmp(rule->claim, "email") == 0;
 }
 
-bool person_borrows_address(const struct person_ids *ids, const struct person *person, const struct person_shown *shown)
+static bool borrows_address(const struct person_ids *ids, const struct person *person, const struct person_shown *shown)
 {
 	const struct slice id = slice_of_string(person->user), email = slice_of_string(shown->addresses[SHOWN_EMAIL]);
-	const struct person_link *link;
+	const struct person_link *link = person_link_of(ids, shown->email_is_id ? id : email);
 
-	if (!shown->is_unverified)
-		return false;
-	link = person_link_of(ids, shown->email_is_id ? id : email);
 	if (link && shown->email_is_id)
 		return link->subject && !is_of_subject(link, shown->subject);
 	return link && (reads_email(person->key_rule) || reads_email(person->role_rule)) &&
 	       !person_is_same(ids, email, id);
+}
+
+bool person_settle_id(const struct person_ids *ids, struct person *person, const struct person_shown *shown)
+{
+	const struct person_link *link = person_link_of(ids, slice_of_string(person->user));
+
+	if (shown->is_unverified && borrows_address(ids, person, shown))
+		return false;
+	if (!link || !has_passed_to_subject(link))
+		return true;
+	memcpy(person->user, shown->subject, sizeof(person->user));
+	return is_of_subject(link, shown->subject);
 }
 
 /* ---- versions ---- */

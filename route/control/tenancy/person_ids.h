@@ -4,6 +4,9 @@
  *
  * An address is the same id in any case of ASCII letters. Other ids keep their case. A link makes an id count under
  * another one, which is usually the id that the person's tokens have. Receipts keep the name that a call brought.
+ *
+ * Where tokens have an address as their id, a leaver's data stays under it for good. So the address's next holder gets
+ * their token's subject as their id, and the address is linked to that.
  */
 #ifndef ROUTE_CONTROL_TENANCY_PERSON_IDS_H
 #define ROUTE_CONTROL_TENANCY_PERSON_IDS_H
@@ -69,6 +72,7 @@ enum claim_verdict {
 	CLAIM_IDLE,       /* It is known, or the name stays another's. */
 	CLAIM_TAKES,      /* The name's spend and settings come with it. */
 	CLAIM_TAKES_OVER, /* The name passes from one person to another, and brings nothing along. */
+	CLAIM_SHARES,     /* The person has a second subject, so a further one will not show a new holder. */
 };
 
 constexpr unsigned TOKEN_CLAIMS_MAX = 1 + SHOWN_ADDRESSES;
@@ -82,9 +86,14 @@ bool person_may_link(const struct person_ids *ids, const struct issuer_settings 
 bool person_is_of_issuer(const struct person_ids *ids, const char *id, const struct issuer_settings *issuer);
 enum claim_verdict person_judge_claim(const struct person_ids *ids, const struct person_claim *claim);
 
-/* Whether a token would get its id, its key or its role by an unverified address that somebody else has brought. */
-bool person_borrows_address(
-	const struct person_ids *ids, const struct person *person, const struct person_shown *shown);
+/* Returns the time just after the link's person was last shut out or lost the name, or 0 if neither has happened. */
+uint64_t person_left_ns(const struct person_ids *ids, const struct person_link *link);
+
+/*
+ * Gives a token's person the id under which they act. False: the token would get its id, its key or its role by an
+ * address that is somebody else's.
+ */
+bool person_settle_id(const struct person_ids *ids, struct person *person, const struct person_shown *shown);
 
 /* ---- versions ---- */
 

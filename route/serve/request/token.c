@@ -36,7 +36,8 @@ struct entry {
 	struct caller caller;
 	struct person person;
 	struct person_shown shown;
-	bool borrows_address; /* in that index */
+	char claimed_id[PERSON_NAME_BYTES]; /* `person` has the one that the index makes of it */
+	bool borrows_address;               /* in that index */
 	size_t token_bytes;
 	char token[];
 };
@@ -126,6 +127,7 @@ static bool remember(struct token_cache *cache, const struct verification *verif
 		.person = verified->person,
 		.shown = verified->shown,
 		.token_bytes = token.size};
+	memcpy(entry->claimed_id, verified->person.user, sizeof(entry->claimed_id));
 	memcpy(entry->token, token.data, token.size);
 	if (!way)
 		way = least_used(set_of(cache, hash));
@@ -195,8 +197,8 @@ bool token_recall(struct request *request, struct slice token)
 	if (entry->index_id != snapshot->keys->id) {
 		entry->index_id = snapshot->keys->id;
 		entry->caller = caller_of_key_id(snapshot->keys, snapshot->limits, entry->person.key_id);
-		entry->borrows_address =
-			person_borrows_address(&snapshot->keys->people.ids, &entry->person, &entry->shown);
+		memcpy(entry->person.user, entry->claimed_id, sizeof(entry->claimed_id));
+		entry->borrows_address = !person_settle_id(&snapshot->keys->people.ids, &entry->person, &entry->shown);
 	}
 	if (entry->borrows_address)
 		request->token_fault = TOKEN_UNVERIFIED;
@@ -285,12 +287,15 @@ static bool prepare_following(struct verification *verification, const struct js
 {
 	struct request *request = verification->request;
 	const struct person *person = &verification->person;
+	struct person owner = *person;
 	char digest[PERSON_DIGEST_BYTES];
-	struct tenant_walk keys = tenant_personal_keys(request->snapshot->keys, person->user, digest);
 	struct following *following;
+	struct tenant_walk keys;
 
 	person_read_shown(
 		&request->settings->access.callers, claims, person, request->received_wall_ns, &verification->shown);
+	person_settle_id(&request->snapshot->keys->people.ids, &owner, &verification->shown);
+	keys = tenant_personal_keys(request->snapshot->keys, owner.user, digest);
 	verification->links_ids = shows_new_link(verification);
 	if (!verification->links_ids && (!key_claims_are_whole(person, claims) || !tenant_walk_next(&keys)))
 		return true;
@@ -449,8 +454,8 @@ struct api_error token_refusal(struct request *request)
 		[TOKEN_EARLY] = "This token is not valid yet. Check the clocks.",
 		[TOKEN_SIGNATURE] = "This token's signature is wrong.",
 		[TOKEN_UNKNOWN_KEY] = "This token is not signed by a key that its issuer publishes.",
-		[TOKEN_UNVERIFIED] = "This token's address is not verified, and somebody else has signed in with it. "
-				     "Verify it at your identity provider.",
+		[TOKEN_UNVERIFIED] = "Somebody else has signed in with this token's address. If it is yours, verify it "
+				     "at your identity provider, and sign in again.",
 		[TOKEN_ISSUER_DOWN] = "The key of this token cannot be fetched from its issuer. Try again in a moment.",
 		[TOKEN_BUSY] = "The gateway cannot check more tokens at the moment. Try again.",
 	};

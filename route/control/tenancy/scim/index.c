@@ -2,8 +2,11 @@
 #include "route/control/tenancy/scim/index.h"
 
 #include "route/control/tenancy/keys.h"
+#include "route/control/tenancy/tenant.h"
 #include "route/control/tenancy/tenant_index.h"
 #include "route/oidc/person.h"
+
+#include <sys/param.h>
 
 enum { KEY_BYTES = SCIM_NAME_BYTES_MAX + 64 };
 enum { LIST_OF_ALL = 'a', LIST_OF_HOLDERS = 'h', LIST_OF_EARLIER_HOLDERS = 'e', LIST_BY_NAME = '0' /* + the source */ };
@@ -97,6 +100,30 @@ bool scim_changes_hands(const struct scim_index *index, struct slice person, con
 	if (entry && strcmp(((const struct scim_user_settings *)entry->value)->id, taker->id) == 0)
 		entry = next_in_list(index, key, taker->id);
 	return entry && !standing_in(index, LIST_OF_HOLDERS, person);
+}
+
+static uint64_t latest_change_ns(const struct scim_index *index, char list, struct slice person)
+{
+	const struct scim_user_settings *user = NULL;
+	const struct trie_entry *entry;
+	uint64_t latest_ns = 0;
+	LOCAL_TEXT(key, KEY_BYTES);
+
+	text_char(&key, list);
+	print_person(index, person, &key);
+	while ((entry = next_in_list(index, key, user ? user->id : NULL))) {
+		user = entry->value;
+		if (list == LIST_OF_EARLIER_HOLDERS || !user->active)
+			latest_ns = MAX(latest_ns, container_of(user, struct tenant, item.scim_user)->meta.updated_ns);
+	}
+	return latest_ns;
+}
+
+uint64_t scim_given_up_ns(const struct scim_index *index, struct slice person)
+{
+	const uint64_t inactive_ns = latest_change_ns(index, LIST_OF_HOLDERS, person);
+
+	return inactive_ns ? inactive_ns : latest_change_ns(index, LIST_OF_EARLIER_HOLDERS, person);
 }
 
 /* Also tells whether one of the blocked person's ids is an address. */

@@ -35,6 +35,8 @@ bool scim_knows(const struct scim_index *index, struct slice person); /* Some us
 bool scim_knows_id(const struct scim_index *index, struct slice id);  /* likewise, without their other ids */
 /* Whether nobody has this person's name now, and another than `taker` had it. */
 bool scim_changes_hands(const struct scim_index *index, struct slice person, const struct scim_user_settings *taker);
+/* Returns the time of the last change of the inactive user with this name, or else of one who had it earlier; or 0. */
+uint64_t scim_given_up_ns(const struct scim_index *index, struct slice person);
 bool scim_is_same_person(const struct scim_index *index, const char *a, const char *b);
 
 const struct issuer_settings *scim_issuer_of(const struct scim_index *index, const struct scim_user_settings *user);

@@ -57,7 +57,7 @@ static const struct person_link *find_holder(
 	const struct person_ids *ids = &draft_index(l->draft)->people.ids;
 	const struct person_link *link = address ? person_link_of(ids, slice_of_string(address)) : nullptr;
 
-	if (!link || link->source != LINKED_BY_TOKEN || strcmp(link->name, link->person) == 0 ||
+	if (!link || link->source != LINKED_BY_TOKEN || link->spelling || strcmp(link->name, link->person) == 0 ||
 		!person_is_of_issuer(ids, link->person, l->issuer) || stands_for(l, user, link->person))
 		return nullptr;
 	return link->earlier && stands_for(l, user, link->earlier) ? nullptr : link;

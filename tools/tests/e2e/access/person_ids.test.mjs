@@ -108,6 +108,16 @@ const opaqueIds = {
     assert.deepEqual([await idsOf(node, address), await idsOf(node, "id-cy")], [["id-cyril", address], ["id-cy"]]);
   },
 
+  async "a block under the address stays with the leaver when the address passes"(world) {
+    const { node } = world,
+      address = "di@example.com";
+    await must(admin(node, "PATCH", `/admin/people/${address}`, { disabled: true }));
+    const earlier = await signIn(world, "id-di", address, { iat: nowS() - 9 });
+    assert.equal(await use(node, earlier), BLOCKED);
+    assert.equal(await use(node, await signIn(world, "id-dina", address, { iat: nowS() })), SERVED);
+    assert.equal(await use(node, earlier), BLOCKED);
+  },
+
   async "no token takes the address of somebody who has not left"(world) {
     const { node } = world,
       address = "ann@example.com",
@@ -159,6 +169,30 @@ const opaqueIds = {
         "401 disabled_api_key",
       ]);
     }
+  },
+
+  async "what was reset or carried under either id counts once they are linked"(world) {
+    const { node } = world;
+    const budget = (verb, id, more) =>
+      must(admin(node, "POST", `/admin/budgets/${verb}`, { scope: "user", id, window: "monthly", ...more }));
+    const spent = async () => (await personOf(node, "id-ned")).windows[0].spent_usd;
+    for (const id of ["ned@example.com", "id-ned"]) {
+      await spend(3, () => useAs(node, id));
+      await budget("reset", id);
+    }
+    await budget("carry", "ned", { spent_usd: String(usd(2)) });
+    await spend(1, async () => use(node, await signIn(world, "id-ned", "ned@example.com")));
+    assert.equal(await spent(), usd(1));
+    await tollgate(world, "people link id-ned --id ned");
+    for (const step of [() => {}, () => node.handOver(), () => restart(node)]) {
+      await step();
+      assert.equal(await spent(), usd(3));
+    }
+    assert.deepEqual([await useAs(node, "ned"), await useAs(node, "id-ned")], [SERVED, SPENT]);
+    assert.equal((await budget("reset", "ned")).spent_usd, 0);
+    await restart(node);
+    await spend(4, () => useAs(node, "ned@example.com"));
+    assert.equal(await useAs(node, "ned"), SPENT, "a reset forgives nothing twice");
   },
 
   async "an admin links two people, and parts two for good"(world) {
@@ -220,6 +254,73 @@ const addressesAsIds = {
   },
 };
 
+// Each way in which the gateway learns that an address is free, and lets its next holder in.
+const LEAVINGS = {
+  offboarded: (node, address) => offboard(node, address),
+  disabled: (node, address) => must(admin(node, "PATCH", `/admin/people/${address}`, { disabled: true })),
+  async deleted(node, address, user) {
+    await expect(204, scim(node, "DELETE", `Users/${user.id}`));
+    return create(node, { userName: address });
+  },
+};
+
+for (const [way, leave] of Object.entries(LEAVINGS))
+  addressesAsIds[`the address of somebody who was ${way} brings its next holder nothing of theirs`] = async (world) => {
+    const { node } = world,
+      address = `${way}@example.com`;
+    const user = await create(node, { userName: address }),
+      earlier = await signIn(world, `first-${way}`, address, { email_verified: true });
+    const theirs = [earlier, await personalKey(node, earlier), await ownedKey(node, address)];
+    await spend(4, () => use(node, earlier));
+    await leave(node, address, user);
+    const later = await signIn(world, `second-${way}`, address, { email_verified: true, iat: nowS() });
+    const own = [later, await personalKey(node, later)];
+    theirs.push(await signIn(world, `first-${way}`, address, { iat: nowS() + 1 }));
+    for (const step of [() => {}, () => restart(node)]) {
+      await step();
+      for (const key of theirs) assert.match(await use(node, key), /^40[13] /);
+      for (const key of own) assert.equal(await use(node, key), SERVED);
+    }
+    assert.equal(await useAs(node, address), SPENT, "the address spends the newcomer's budget");
+    const seen = async (path) => (await must(ask(node, later, "GET", `/v1/me/${path}`))).data;
+    assert.equal((await seen("keys")).length, 1);
+    const paid = async () => (await seen("calls")).filter(({ status }) => status === 200).length;
+    await until(async () => (await paid()) >= 4, "their receipts are stored");
+    assert.equal(await paid(), 4);
+    assert.deepEqual(await idsOf(node, address), [`second-${way}`, address]);
+    await offboard(node, address);
+    for (const key of own) assert.match(await use(node, key), /^40[13] /);
+    assert.equal(await use(node, await signIn(world, `third-${way}`, address, { iat: nowS() })), SERVED);
+    for (const key of [...theirs, ...own]) assert.match(await use(node, key), /^40[13] /);
+  };
+
+addressesAsIds["no second subject of the same person gets past their block"] = async (world) => {
+  const { node } = world,
+    call = async (sub, address, iat = nowS()) => use(node, await signIn(world, sub, address, { iat }));
+  for (const sub of ["pam-in-a", "pam-in-b"]) await spend(2, () => call(sub, "pam@example.com"));
+  assert.equal(await call("pam-in-a", "pam@example.com"), SPENT);
+  await offboard(node, "pam@example.com");
+  assert.equal(await call("pam-in-c", "pam@example.com"), BLOCKED);
+  await spend(1, () => call("quin-in-a", "quin@example.com"));
+  await offboard(node, "quin@example.com");
+  assert.equal(await call("quin-in-b", "quin@example.com", nowS() - 60), BLOCKED, "it is older than the block");
+};
+
+addressesAsIds["SCIM offboards a newcomer, and a late change of the leaver does not"] = async (world) => {
+  const { node } = world,
+    address = "rae@example.com";
+  const leaver = await create(node, { userName: address });
+  await spend(1, async () => use(node, await signIn(world, "rae-1", address)));
+  await expect(200, scim(node, "PUT", `Users/${leaver.id}`, { userName: "gone@example.com", active: false }));
+  const newcomer = await create(node, { userName: address }),
+    key = await personalKey(node, await signIn(world, "rae-2", address, { iat: nowS() }));
+  await expect(204, scim(node, "DELETE", `Users/${leaver.id}`));
+  await spend(4, () => use(node, key));
+  await setActive(node, newcomer, false);
+  assert.equal(await use(node, key), "401 invalid_api_key");
+  assert.equal(await use(node, await signIn(world, "rae-2", address)), BLOCKED);
+};
+
 const twoIssuers = {
   async "equal addresses at two issuers are two people"({ node, issuers }) {
     for (const email_verified of [true, false, undefined])
@@ -252,6 +353,24 @@ const threeNodes = {
     await hasSpent(first, "max@example.com", 4);
     assert.equal(await useAs(first, "max@example.com"), SPENT);
   },
+
+  async "the resets before and after a link hold at all nodes, and forgive nothing twice"({ cluster }) {
+    const [first, second, third] = cluster.nodes;
+    const reset = (node, id) =>
+      must(admin(node, "POST", "/admin/budgets/reset", { scope: "user", id, window: "monthly" }));
+    const allHave = (calls) => Promise.all(cluster.nodes.map((node) => hasSpent(node, "id-oz", calls)));
+    for (const id of ["oz", "id-oz"]) {
+      await spend(2, () => useAs(first, id));
+      await reset(first, id);
+    }
+    await spend(1, () => useAs(second, "oz"));
+    await must(admin(second, "POST", "/admin/people/id-oz/link", { id: "oz" }));
+    await allHave(1);
+    await reset(second, "oz");
+    await allHave(0);
+    await spend(4, () => useAs(third, "oz"));
+    assert.equal(await useAs(third, "id-oz"), SPENT);
+  },
 };
 
 const roles = [{ claim: "email", value: "boss@example.com", role: "admin" }];
@@ -262,7 +381,11 @@ export const suites = [
     open: openWith(1, { roles, name_claim: "name", scim: { token: SCIM_TOKEN } }),
     tests: opaqueIds,
   },
-  { name: "addresses as ids", open: openWith(1, { user_claim: "email" }), tests: addressesAsIds },
+  {
+    name: "addresses as ids",
+    open: openWith(1, { user_claim: "email", scim: { token: SCIM_TOKEN } }),
+    tests: addressesAsIds,
+  },
   { name: "two issuers", open: openWith(1, { user_prefix: "a:" }, { user_prefix: "b:" }), tests: twoIssuers },
   {
     name: "an issuer without a prefix",

@@ -87,7 +87,12 @@ async function offboardAll(build, heading, recipe) {
   }).finally(issuer.close);
 }
 
-const tests = {};
+const tests = {
+  "the manual has no other recipe"() {
+    const [, recipes] = read("docs/sign-in.md").split("\n## Recipes\n");
+    assert.deepEqual(recipes.match(/(?<=^### ).*/gm), Object.keys(RECIPES));
+  },
+};
 for (const [heading, recipe] of Object.entries(RECIPES)) {
   tests[heading] = ({ build }) => offboardAll(build, heading, recipe);
   if (recipe.scim)
