@@ -33,6 +33,13 @@ const struct trie_entry *trie_find(const struct trie *trie, struct slice name);
 const struct trie_entry *trie_first(const struct trie *trie);
 const struct trie_entry *trie_after(const struct trie *trie, struct slice name); /* `name` need not exist */
 
+/* These loops declare `entry`. The second visits the names that begin with `prefix` and are longer. */
+#define trie_for_each(entry, trie)                                                                                     \
+	for (const struct trie_entry *entry = trie_first(trie); entry; entry = trie_after(trie, entry->name))
+#define trie_for_each_under(entry, trie, prefix)                                                                       \
+	for (const struct trie_entry *entry = trie_after(trie, prefix);                                                \
+		entry && slice_starts_with(entry->name, prefix); entry = trie_after(trie, entry->name))
+
 static inline void *trie_get(const struct trie *trie, struct slice name)
 {
 	const struct trie_entry *entry = trie_find(trie, name);

@@ -12,7 +12,7 @@ static void check_message(uint8_t type, struct slice body)
 	if (!escrow_message_read(type, body, &message))
 		return;
 	assert(escrow_end_day(&message.id) > message.id.first_day);
-	escrow_message_write(&writer, &message);
+	escrow_message_write(&writer, message);
 	read = escrow_message_read(type, packed(&writer), &again);
 	assert(read && again.lent == message.lent && again.spent == message.spent && again.node == message.node);
 }
@@ -29,14 +29,14 @@ static void check_row(struct slice value)
 
 	if (!escrow_row_read(value, &row, &entries))
 		return;
-	for (; escrow_entry_read(&entries, &entry); count++)
+	for (; escrow_entry_code(codec_reading(&entries), &entry); count++)
 		assert(entry.lent >= 0 && entry.lent <= ESCROW_AMOUNT_MAX);
 	escrow_row_write(&writer, &row);
 	escrow_row_write_end(&writer, &row);
 	escrow_row_write_ancestor(&writer, &row);
 	assert(count == row.entry_count && !writer.full);
 	ceilings = unpacker_over(row.ceilings);
-	for (count = 0; escrow_ceiling_read(&ceilings, &ceiling); count++)
+	for (count = 0; escrow_ceiling_code(codec_reading(&ceilings), &ceiling); count++)
 		assert(ceiling.amount >= 0 && ceiling.amount <= ESCROW_AMOUNT_MAX);
 	assert(count == row.ceiling_count);
 }
@@ -51,7 +51,7 @@ static void check_home(struct slice value)
 
 	if (!escrow_home_read(value, &consent, &term))
 		return;
-	escrow_home_write(&writer, consent, &term);
+	escrow_home_write(&writer, consent, term);
 	read = escrow_home_read(packed(&writer), &consent, &again);
 	assert(read && again.holder == term.holder && again.count == term.count && again.guarded == term.guarded);
 }

@@ -179,8 +179,7 @@ static void add_loans(struct audit *audit, const struct loans *loans, struct boo
 
 struct books audit_books(struct audit *audit, const struct machine *machine, unsigned window)
 {
-	uint8_t bytes[ESCROW_ID_BYTES];
-	struct slice id = escrow_id_write(&audit_node(audit, machine)->terms[window].id, bytes);
+	struct slice id = ESCROW_ID(&audit_node(audit, machine)->terms[window].id);
 	const struct gossip_record *record = gossip_first(machine_gossip(machine), RECORD_CLASS_RIGHTS, id);
 	struct books books = {0};
 	struct loans loans = {0};
@@ -195,7 +194,7 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 			broken(audit->world->sim, P2, "a row cannot be read");
 		books.nodes[writer] =
 			(struct node_books){row.minted - row.burnt, row.charged - row.released, row.spent, row.lost};
-		while (escrow_entry_read(&entries, &entry)) {
+		while (escrow_entry_code(codec_reading(&entries), &entry)) {
 			loans.given[writer][index_of(audit, entry.node)] = entry.lent;
 			loans.taken[index_of(audit, entry.node)][writer] = entry.borrowed;
 		}

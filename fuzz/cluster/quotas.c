@@ -162,7 +162,7 @@ static void host_restore(void *context, uint64_t id, struct slice, struct limit_
 	const struct quota_world *world = node->world;
 	struct limit_scope scope = {.meter = meter};
 
-	limit_set(&scope.limits, world->kind, id == TEAM_METER);
+	*limit_setting_at(&scope.limits, world->kind) = id == TEAM_METER;
 	for (const struct admission *at = world->admissions; at < world->admissions + world->admitted; at++) {
 		struct limit_time time = host_time(context);
 
@@ -215,7 +215,7 @@ static void describe(const struct quota_ticket *ticket, struct quota_ask *ask)
 	ask->scope_count = 2;
 	ask->scopes[0] = (struct quota_scope){.id = KEY_METER, .name = SLICE(""), .limits.rpm = 1000000};
 	ask->scopes[1] = (struct quota_scope){.id = TEAM_METER, .name = SLICE(""), .place = LIMIT_TEAM};
-	limit_set(&ask->scopes[1].limits, world->kind, world->limit);
+	*limit_setting_at(&ask->scopes[1].limits, world->kind) = world->limit;
 }
 
 static void end_call(struct event *call)

@@ -9,7 +9,7 @@ void quotas_expect(struct quota_world *world, bool holds, const char *what, uint
 	if (!holds)
 		broken(sim_open(0, &(struct sim_options){0}), "P5 limits",
 			"%s: %" PRIu64 " against %" PRIu64 " (%s, story %u)", what, found, bound,
-			limit_kind_name(world->kind), world->story);
+			limit_kinds[world->kind].name, world->story);
 }
 
 /* In the mode `open` a node's own meters are the bound, which limits.c checks. */

@@ -13,6 +13,7 @@
 #include "fuzz/sim/request.h"
 #include "fuzz/sim/waiting.h"
 #include "route/gateway/shard.h"
+#include "route/metering/limits/tests/audit.h"
 
 enum when { AFTER_EVENT, AT_REST, CLOSED, AT_END };
 

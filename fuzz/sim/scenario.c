@@ -21,6 +21,7 @@
 #include "fuzz/sim/words.h"
 #include "fuzz/sim/waiting.h"
 #include "route/gateway/shard.h"
+#include "route/metering/limits/tests/audit.h"
 
 enum { HALF = 32768 }; /* of 65,536 */
 #define OUTAGE_MAX_NS (8 * NS_PER_S)

@@ -111,6 +111,8 @@ const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t clas
 /* These iterate over each origin's record of one id, in no order. */
 const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t class, struct slice id);
 const struct gossip_record *gossip_next(const struct gossip_record *record);
+#define gossip_for_each(record, gossip, class, id)                                                                     \
+	for (const struct gossip_record *record = gossip_first(gossip, class, id); record; record = gossip_next(record))
 /* Returns the last writer's record, by hlc and then origin. A wrong clock can win, so never rely on it for safety. */
 const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t class, struct slice id);
 

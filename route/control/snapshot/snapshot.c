@@ -102,7 +102,7 @@ static bool bind_people(const struct limit_binder *binder, const struct people *
 {
 	const struct person_settings *person = people_after(people, (struct person_place){0});
 
-	while (person && limit_bind_person(binder, person))
+	while (person && limit_bind_person(binder, person, true))
 		person = people_after(people, person_place_of(person));
 	return !person;
 }
@@ -112,7 +112,7 @@ static bool bind_row(const struct limit_binder *binder, const struct people *peo
 {
 	const struct person_settings *in_force = people_find(people, person_place_of(row));
 
-	return in_force ? limit_bind_person(binder, in_force) : limit_unbind_person(binder, row);
+	return limit_bind_person(binder, in_force ? in_force : row, in_force != NULL);
 }
 
 static bool bind_changed_person(const struct limit_binder *binder, const struct tenancy_version *version)

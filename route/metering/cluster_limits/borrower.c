@@ -2,6 +2,7 @@
 #include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define USABLE_NS (QUOTA_LEASE_NS - 100 * NS_PER_MS) /* the rest is for drifting clocks and long turns of shards */
 #define REPORT_RESEND_NS (250 * NS_PER_MS)
@@ -103,7 +104,7 @@ void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct 
 	enter_term(meter, term);
 	pack_u64(&out, id);
 	pack_u64(&out, term);
-	pack_fixed(&out, meter->used.concurrency - quota_min(meter->term_slots, meter->used.concurrency), 4);
+	pack_fixed(&out, meter->used.concurrency - MIN(meter->term_slots, meter->used.concurrency), 4);
 	quota_put_meter(&out, &meter->used, &node->time);
 	if (former && from != node->id)
 		quota_put_total(&out, &former->total, &node->time);
@@ -139,7 +140,7 @@ static struct limit_scope share_of(const struct own_meter *meter, const struct q
 	for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
 		uint64_t limit = limit_setting(&scope->limits, kind);
 
-		limit_set(&share.limits, kind, limit < nodes ? limit != 0 : limit / nodes);
+		*limit_setting_at(&share.limits, kind) = limit < nodes ? limit != 0 : limit / nodes;
 	}
 	return share;
 }
@@ -156,7 +157,7 @@ static void credit_own(const struct quota_loan *loan, const struct quota_use *ch
 		bound = (struct limit_scope){&meter->used, scope->limits, scope->place};
 		quota_credit(loan->node, &bound, &loan->debited, change);
 		if (loan->term == meter->term && scope->limits.concurrency)
-			meter->term_slots -= quota_min(change->unused.slots, meter->term_slots);
+			meter->term_slots -= MIN(change->unused.slots, meter->term_slots);
 		if (loan->of_share && meter->share) {
 			bound = share_of(meter, scope);
 			quota_credit(loan->node, &bound, &loan->debited, change);
@@ -186,7 +187,7 @@ static void send_report(struct quota_loan *loan)
 
 	pack_u64(&out, loan->id);
 	pack_varint(&out, loan->version);
-	quota_put_use(&out, &loan->use);
+	quota_code_use(codec_writing(&out), &loan->use);
 	quota_send(loan->node, loan->home, QUOTA_REPORT, &out);
 	arm(loan, quota_is_live(loan->node, loan->home) ? REPORT_RESEND_NS : RENEW_NS);
 }
@@ -294,8 +295,7 @@ static void decide_by_share(struct quota_loan *loan, struct limit_answer *answer
 	}
 	limit_decide(scopes, loan->ask.scope_count, 1, time, &(struct limit_ask){.tokens = loan->ask.tokens}, answer);
 	answer->cut_off = loan->of_share = true;
-	answer->fits_ns =
-		quota_min(answer->fits_ns, time->now_ns + QUOTA_SILENCE_NS); /* the home may be back by then */
+	answer->fits_ns = MIN(answer->fits_ns, time->now_ns + QUOTA_SILENCE_NS); /* the home may be back by then */
 }
 
 /* Decides without the home, and gives no lease. Credentials always pass, since a provider enforces their limits. */
@@ -348,12 +348,12 @@ static void ask(struct quota_loan *loan)
 		begin_again(loan);
 		return;
 	}
-	arm(loan, quota_min(home ? QUOTA_RESEND_NS : QUOTA_RESEND_NS / 10, loan->deadline_ns + 1 - node->time.now_ns));
+	arm(loan, MIN(home ? QUOTA_RESEND_NS : QUOTA_RESEND_NS / 10, loan->deadline_ns + 1 - node->time.now_ns));
 	if (!home)
 		return;
 	loan->home = home;
 	pack_u64(&out, loan->id);
-	quota_put_ask(&out, &loan->ask);
+	quota_code_ask(codec_writing(&out), &loan->ask);
 	quota_send(node, home, QUOTA_ASK, &out);
 }
 
@@ -415,9 +415,10 @@ void quota_on_grant(struct quota_node *node, uint64_t from, uint64_t id, struct 
 {
 	struct quota_loan *loan = trie_get(&node->loans, QUOTA_KEY(id));
 	struct quota_order *order = loan ? loan->order : NULL;
-	struct quota_grant grant;
+	struct quota_grant grant = {.answer.debited_ns = node->time.now_ns};
 
-	quota_take_grant(in, &grant, node->time.now_ns);
+	quota_code_grant(codec_reading(in), &grant, node->time.now_ns);
+	grant.answer.admitted = grant.verdict == QUOTA_GRANTED;
 	if (!order || in->bad || from != loan->home)
 		return;
 	order->answer = grant.answer;

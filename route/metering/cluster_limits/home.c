@@ -2,6 +2,7 @@
 #include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { LEASE_PART = 4, LEASE_REQUESTS_MIN = 4 };
 
@@ -32,13 +33,13 @@ static struct home_meter *find_meter(const struct home_grant *grant, unsigned in
 	return meter;
 }
 
-static void reply(const struct home_grant *grant)
+static void reply(struct home_grant *grant)
 {
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
 	struct packer out = PACKER(memory);
 
 	pack_u64(&out, grant->key.loan);
-	quota_put_grant(&out, &grant->reply, grant->node->time.now_ns);
+	quota_code_grant(codec_writing(&out), &grant->reply, grant->node->time.now_ns);
 	quota_send(grant->node, grant->key.borrower, QUOTA_GRANT, &out);
 }
 
@@ -55,21 +56,20 @@ static struct quota_amount size_lease(const struct home_grant *grant, const stru
 	bool day_ends = limit_day_left_ns(grant->debited.wall_ns) < QUOTA_LEASE_NS;
 
 	if (left->requests.limit)
-		requests = quota_min(requests, left->requests.remaining / parts);
+		requests = MIN(requests, left->requests.remaining / parts);
 	if (left->tokens.limit && ask->tokens)
-		requests = quota_min(requests, left->tokens.remaining / parts / ask->tokens);
+		requests = MIN(requests, left->tokens.remaining / parts / ask->tokens);
 	for (unsigned i = 0; i < ask->scope_count; i++) {
 		uint64_t limit = scopes[i].limits.concurrency;
 
 		if (scopes[i].limits.smooth || (scopes[i].limits.rpd && day_ends))
 			requests = 0;
 		if (limit)
-			slots = quota_min(slots, (limit - quota_min(limit, scopes[i].meter->concurrency)) / parts);
+			slots = MIN(slots, (limit - MIN(limit, scopes[i].meter->concurrency)) / parts);
 	}
 	if (requests < LEASE_REQUESTS_MIN || !slots)
 		return (struct quota_amount){0};
-	return (struct quota_amount){
-		requests, requests * ask->tokens, slots == UINT64_MAX ? 0 : quota_min(slots, requests)};
+	return (struct quota_amount){requests, requests * ask->tokens, slots == UINT64_MAX ? 0 : MIN(slots, requests)};
 }
 
 static void debit(struct home_grant *grant, const struct limit_scope *scopes)
@@ -248,7 +248,7 @@ void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct un
 		reply(grant);
 		return;
 	}
-	quota_take_ask(in, &ask);
+	quota_code_ask(codec_reading(in), &ask);
 	grant = in->bad ? NULL : make_grant(node, key, &ask);
 	if (grant) {
 		keep(grant);
@@ -264,9 +264,9 @@ void quota_on_report(struct quota_node *node, uint64_t from, uint64_t id, struct
 	uint64_t version = unpack_varint(in);
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
 	struct packer out = PACKER(memory);
-	struct quota_use use;
+	struct quota_use use = {0};
 
-	quota_take_use(in, &use);
+	quota_code_use(codec_reading(in), &use);
 	if (in->bad)
 		return;
 	if (grant) {

@@ -12,7 +12,7 @@ enum { SLOTS_PER_BUCKET = 4, BUCKETS = LIMIT_SLOTS / SLOTS_PER_BUCKET, NAME_LENG
 
 static_assert(LIMIT_KINDS == 5, "a new kind goes behind the other fields of an ask and of a meter");
 
-static uint64_t take_below(struct unpacker *in, uint64_t bound)
+static uint64_t unpack_below(struct unpacker *in, uint64_t bound)
 {
 	uint64_t number = unpack_varint(in);
 
@@ -20,144 +20,90 @@ static uint64_t take_below(struct unpacker *in, uint64_t bound)
 	return in->bad ? 0 : number;
 }
 
-static void put_count(struct packer *out, uint64_t count)
+static void pack_below(struct packer *out, uint64_t number, uint64_t bound)
 {
-	pack_varint(out, count < AMOUNT_BOUND ? count : AMOUNT_BOUND - 1);
+	pack_varint(out, number < bound ? number : bound - 1);
 }
 
-/* Packs the names of an ask's scopes. Only hours and days are restored from a store, so only they need names. */
-static void put_names(struct packer *out, const struct quota_ask *ask)
+/* Only hours and days are restored from a store, so only their scopes need names. */
+static struct slice name_to_send(const struct packer *out, const struct quota_scope *scope)
 {
-	for (unsigned i = 0; i < ask->scope_count; i++) {
-		const struct quota_scope *scope = &ask->scopes[i];
-		bool needed = scope->limits.rph || scope->limits.rpd;
-		bool fits = NAME_LENGTH_BYTES + scope->name.size + QUOTA_SCOPES_MAX <= (size_t)(out->end - out->at);
+	bool fits = NAME_LENGTH_BYTES + scope->name.size + QUOTA_SCOPES_MAX <= (size_t)(out->end - out->at);
 
-		pack_string(out, needed && fits ? scope->name : SLICE(""));
-	}
+	return (scope->limits.rph || scope->limits.rpd) && fits ? scope->name : SLICE("");
 }
 
-void quota_put_ask(struct packer *out, const struct quota_ask *ask)
+void quota_code_ask(struct codec codec, struct quota_ask *ask)
 {
-	pack_u64(out, ask->workspace);
-	put_count(out, ask->tokens);
-	pack_varint(out, ask->lease_requests);
-	pack_varint(out, ask->holders);
-	pack_varint(out, ask->scope_count);
-	for (unsigned i = 0; i < ask->scope_count; i++) {
-		pack_u64(out, ask->scopes[i].id);
-		pack_varint(out, ask->scopes[i].place);
-		pack_varint(out, ask->scopes[i].limits.smooth);
+	CODE(codec, u64, ask->workspace);
+	CODE(codec, below, ask->tokens, AMOUNT_BOUND);
+	CODE(codec, below, ask->lease_requests, UINT32_MAX);
+	CODE(codec, below, ask->holders, UINT16_MAX);
+	CODE(codec, below, ask->scope_count, QUOTA_SCOPES_MAX + 1);
+	for (struct quota_scope *scope = ask->scopes; scope < ask->scopes + ask->scope_count; scope++) {
+		CODE(codec, u64, scope->id);
+		CODE(codec, below, scope->place, LIMIT_PLACES);
+		CODE(codec, below, scope->limits.smooth, 2);
 		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
-			put_count(out, limit_setting(&ask->scopes[i].limits, kind));
+			CODE(codec, below, *limit_setting_at(&scope->limits, kind), AMOUNT_BOUND);
 	}
-	put_names(out, ask);
-}
-
-void quota_take_ask(struct unpacker *in, struct quota_ask *ask)
-{
-	ask->workspace = unpack_u64(in);
-	ask->tokens = take_below(in, AMOUNT_BOUND);
-	ask->lease_requests = (uint32_t)take_below(in, UINT32_MAX);
-	ask->holders = (uint32_t)take_below(in, UINT16_MAX);
-	ask->scope_count = (unsigned)take_below(in, QUOTA_SCOPES_MAX + 1);
-	for (unsigned i = 0; i < ask->scope_count; i++) {
-		ask->scopes[i].id = unpack_u64(in);
-		ask->scopes[i].place = (enum limit_place)take_below(in, LIMIT_PLACES);
-		ask->scopes[i].limits.smooth = take_below(in, 2);
-		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
-			limit_set(&ask->scopes[i].limits, kind, take_below(in, AMOUNT_BOUND));
+	for (struct quota_scope *scope = ask->scopes; scope < ask->scopes + ask->scope_count; scope++) {
+		if (codec.in)
+			scope->name = unpack_string(codec.in);
+		else
+			pack_string(codec.out, name_to_send(codec.out, scope));
 	}
-	for (unsigned i = 0; i < ask->scope_count; i++)
-		ask->scopes[i].name = unpack_string(in);
-	in->bad |= ask->lease_requests && !ask->holders;
+	codec_require(codec, !ask->lease_requests || ask->holders);
 }
 
-static void put_time(struct packer *out, uint64_t at_ns, uint64_t now_ns)
+static void pack_time(struct packer *out, uint64_t at_ns, uint64_t now_ns)
 {
-	uint64_t us = at_ns > now_ns ? (at_ns - now_ns) / NS_PER_US : 0;
-
-	pack_varint(out, us < DURATION_BOUND_US ? us : DURATION_BOUND_US);
+	pack_below(out, at_ns > now_ns ? (at_ns - now_ns) / NS_PER_US : 0, DURATION_BOUND_US + 1);
 }
 
-static uint64_t take_time(struct unpacker *in, uint64_t now_ns)
+static uint64_t unpack_time(struct unpacker *in, uint64_t now_ns)
 {
-	return now_ns + take_below(in, DURATION_BOUND_US + 1) * NS_PER_US;
+	return now_ns + unpack_below(in, DURATION_BOUND_US + 1) * NS_PER_US;
 }
 
-static void put_view(struct packer *out, const struct limit_view *view, uint64_t now_ns)
+static void code_view(struct codec codec, struct limit_view *view, uint64_t now_ns)
 {
-	pack_varint(out, view->limit);
-	pack_varint(out, view->remaining);
-	put_time(out, view->reset_ns, now_ns);
+	CODE(codec, varint, view->limit);
+	CODE(codec, varint, view->remaining);
+	CODE(codec, time, view->reset_ns, now_ns);
 }
 
-static void take_view(struct unpacker *in, struct limit_view *view, uint64_t now_ns)
+static void code_amount(struct codec codec, struct quota_amount *amount)
 {
-	view->limit = unpack_varint(in);
-	view->remaining = unpack_varint(in);
-	view->reset_ns = take_time(in, now_ns);
+	CODE(codec, below, amount->requests, AMOUNT_BOUND);
+	CODE(codec, below, amount->tokens, AMOUNT_BOUND);
+	CODE(codec, below, amount->slots, AMOUNT_BOUND);
 }
 
-static void put_amount(struct packer *out, const struct quota_amount *amount)
-{
-	put_count(out, amount->requests);
-	put_count(out, amount->tokens);
-	put_count(out, amount->slots);
-}
-
-static void take_amount(struct unpacker *in, struct quota_amount *amount)
-{
-	amount->requests = take_below(in, AMOUNT_BOUND);
-	amount->tokens = take_below(in, AMOUNT_BOUND);
-	amount->slots = take_below(in, AMOUNT_BOUND);
-}
-
-void quota_put_grant(struct packer *out, const struct quota_grant *grant, uint64_t now_ns)
-{
-	const struct limit_answer *answer = &grant->answer;
-
-	pack_varint(out, grant->verdict);
-	pack_u64(out, grant->term);
-	put_amount(out, &grant->amount);
-	put_view(out, &answer->requests, now_ns);
-	put_view(out, &answer->tokens, now_ns);
-	pack_varint(out, answer->kind);
-	pack_varint(out, answer->place);
-	pack_varint(out, answer->limit);
-	put_time(out, answer->fits_ns, now_ns);
-	pack_varint(out, answer->fits_ns == LIMIT_NEVER_NS);
-}
-
-void quota_take_grant(struct unpacker *in, struct quota_grant *grant, uint64_t now_ns)
+void quota_code_grant(struct codec codec, struct quota_grant *grant, uint64_t now_ns)
 {
 	struct limit_answer *answer = &grant->answer;
+	bool never_fits = answer->fits_ns == LIMIT_NEVER_NS;
 
-	grant->verdict = (enum quota_verdict)take_below(in, QUOTA_VERDICTS);
-	grant->term = unpack_u64(in);
-	take_amount(in, &grant->amount);
-	*answer = (struct limit_answer){.admitted = grant->verdict == QUOTA_GRANTED, .debited_ns = now_ns};
-	take_view(in, &answer->requests, now_ns);
-	take_view(in, &answer->tokens, now_ns);
-	answer->kind = (enum limit_kind)take_below(in, LIMIT_KINDS);
-	answer->place = (enum limit_place)take_below(in, LIMIT_PLACES);
-	answer->limit = unpack_varint(in);
-	answer->fits_ns = take_time(in, now_ns);
-	if (take_below(in, 2))
+	CODE(codec, below, grant->verdict, QUOTA_VERDICTS);
+	CODE(codec, u64, grant->term);
+	code_amount(codec, &grant->amount);
+	code_view(codec, &answer->requests, now_ns);
+	code_view(codec, &answer->tokens, now_ns);
+	CODE(codec, below, answer->kind, LIMIT_KINDS);
+	CODE(codec, below, answer->place, LIMIT_PLACES);
+	CODE(codec, varint, answer->limit);
+	CODE(codec, time, answer->fits_ns, now_ns);
+	CODE(codec, below, never_fits, 2);
+	if (never_fits)
 		answer->fits_ns = LIMIT_NEVER_NS;
-	in->bad |= !grant->term || (answer->admitted && !grant->amount.requests);
+	codec_require(codec, grant->term && (grant->verdict != QUOTA_GRANTED || grant->amount.requests));
 }
 
-void quota_put_use(struct packer *out, const struct quota_use *use)
+void quota_code_use(struct codec codec, struct quota_use *use)
 {
-	put_amount(out, &use->unused);
-	put_count(out, use->excess_tokens);
-}
-
-void quota_take_use(struct unpacker *in, struct quota_use *use)
-{
-	take_amount(in, &use->unused);
-	use->excess_tokens = take_below(in, AMOUNT_BOUND);
+	code_amount(codec, &use->unused);
+	CODE(codec, below, use->excess_tokens, AMOUNT_BOUND);
 }
 
 static void put_window(struct packer *out, struct limit_window *window, uint64_t now_ns)
@@ -171,7 +117,7 @@ static void put_window(struct packer *out, struct limit_window *window, uint64_t
 		buckets[whole_slots_ago / SLOTS_PER_BUCKET] += window->slots[number % LIMIT_SLOTS];
 	}
 	for (unsigned i = 0; i < BUCKETS; i++)
-		put_count(out, buckets[i]);
+		pack_below(out, buckets[i], AMOUNT_BOUND);
 }
 
 static void take_window(struct unpacker *in, struct limit_window *window, uint64_t now_ns)
@@ -179,7 +125,7 @@ static void take_window(struct unpacker *in, struct limit_window *window, uint64
 	limit_window_advance(window, now_ns);
 	for (uint64_t i = 0; i < BUCKETS; i++) {
 		uint64_t age_ns = i * SLOTS_PER_BUCKET * (window->length_ns / LIMIT_WINDOW_SLOTS);
-		uint64_t amount = take_below(in, AMOUNT_BOUND);
+		uint64_t amount = unpack_below(in, AMOUNT_BOUND);
 
 		if (amount)
 			limit_window_debit(window, now_ns > age_ns ? now_ns - age_ns : 0, amount);
@@ -189,12 +135,12 @@ static void take_window(struct unpacker *in, struct limit_window *window, uint64
 static void put_day(struct packer *out, const struct limit_day *day)
 {
 	pack_varint(out, day->day);
-	put_count(out, day->used);
+	pack_below(out, day->used, AMOUNT_BOUND);
 }
 
 static void take_day(struct unpacker *in, struct limit_day *day, uint64_t wall_ns)
 {
-	uint64_t number = unpack_varint(in), used = take_below(in, AMOUNT_BOUND);
+	uint64_t number = unpack_varint(in), used = unpack_below(in, AMOUNT_BOUND);
 
 	limit_day_advance(day, wall_ns);
 	if (number == day->day)
@@ -222,7 +168,7 @@ static void put_sliding(struct packer *out, const struct limit_sliding *sliding,
 {
 	const struct limit_window *window = &sliding->window;
 
-	put_time(out, sliding->pace.busy_until_ns, now_ns);
+	pack_time(out, sliding->pace.busy_until_ns, now_ns);
 	pack_varint(out, now_ns % (window->length_ns / LIMIT_WINDOW_SLOTS));
 	for (unsigned ago = 0; ago < LIMIT_SLOTS; ago += step) {
 		uint64_t amount = 0;
@@ -231,20 +177,20 @@ static void put_sliding(struct packer *out, const struct limit_sliding *sliding,
 			amount += window->slots[(window->last - i) % LIMIT_SLOTS];
 		if (!amount)
 			continue;
-		put_count(out, amount);
+		pack_below(out, amount, AMOUNT_BOUND);
 		pack_varint(out, ago);
 	}
-	put_count(out, 0);
+	pack_below(out, 0, AMOUNT_BOUND);
 }
 
 static void take_sliding(struct unpacker *in, struct limit_sliding *sliding, uint64_t now_ns)
 {
 	uint64_t width_ns = sliding->window.length_ns / LIMIT_WINDOW_SLOTS, newest_ns, amount;
 
-	sliding->pace.busy_until_ns = take_time(in, now_ns);
-	newest_ns = take_below(in, width_ns);
-	while ((amount = take_below(in, AMOUNT_BOUND))) {
-		uint64_t ago = take_below(in, LIMIT_SLOTS), age_ns = ago ? newest_ns + (ago - 1) * width_ns + 1 : 0;
+	sliding->pace.busy_until_ns = unpack_time(in, now_ns);
+	newest_ns = unpack_below(in, width_ns);
+	while ((amount = unpack_below(in, AMOUNT_BOUND))) {
+		uint64_t ago = unpack_below(in, LIMIT_SLOTS), age_ns = ago ? newest_ns + (ago - 1) * width_ns + 1 : 0;
 
 		limit_window_debit(&sliding->window, now_ns > age_ns ? now_ns - age_ns : 0, amount);
 	}

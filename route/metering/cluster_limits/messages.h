@@ -2,7 +2,7 @@
 #ifndef ROUTE_METERING_CLUSTER_LIMITS_MESSAGES_H
 #define ROUTE_METERING_CLUSTER_LIMITS_MESSAGES_H
 
-#include "core/pack.h"
+#include "core/codec.h"
 #include "route/metering/cluster_limits/node.h"
 
 enum { QUOTA_MESSAGE_BYTES = 448 }; /* fits the smallest datagram */
@@ -18,14 +18,11 @@ struct quota_grant {
 
 /*
  * These write and read the parts of messages. A reader sets `bad` for a value out of its range. Names point into the
- * message.
+ * message, and what it reads into has to be zeroed.
  */
-void quota_put_ask(struct packer *out, const struct quota_ask *ask);
-void quota_take_ask(struct unpacker *in, struct quota_ask *ask);
-void quota_put_grant(struct packer *out, const struct quota_grant *grant, uint64_t now_ns);
-void quota_take_grant(struct unpacker *in, struct quota_grant *grant, uint64_t now_ns);
-void quota_put_use(struct packer *out, const struct quota_use *use);
-void quota_take_use(struct unpacker *in, struct quota_use *use);
+void quota_code_ask(struct codec codec, struct quota_ask *ask);
+void quota_code_grant(struct codec codec, struct quota_grant *grant, uint64_t now_ns);
+void quota_code_use(struct codec codec, struct quota_use *use);
 
 /* These write and read what a meter's windows and day hold. Reading adds it to `meter`, dated up to 4 slots late. */
 void quota_put_meter(struct packer *out, struct limit_meter *meter, const struct limit_time *time);

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct own_message {
 	struct list link;
@@ -155,9 +156,9 @@ struct quota_use quota_use_merge(
 	const struct quota_amount *unused = &reported->unused;
 
 	return (struct quota_use){
-		.unused.requests = raise_to(&known->unused.requests, quota_min(unused->requests, granted->requests)),
-		.unused.tokens = raise_to(&known->unused.tokens, quota_min(unused->tokens, granted->tokens)),
-		.unused.slots = raise_to(&known->unused.slots, quota_min(unused->slots, granted->slots)),
+		.unused.requests = raise_to(&known->unused.requests, MIN(unused->requests, granted->requests)),
+		.unused.tokens = raise_to(&known->unused.tokens, MIN(unused->tokens, granted->tokens)),
+		.unused.slots = raise_to(&known->unused.slots, MIN(unused->slots, granted->slots)),
 		.excess_tokens = raise_to(&known->excess_tokens, reported->excess_tokens)};
 }
 
@@ -172,5 +173,5 @@ void quota_credit(struct quota_node *node, const struct limit_scope *scope, cons
 
 	limit_give_back(scope, 1, &node->time, &back);
 	if (scope->limits.concurrency)
-		scope->meter->concurrency -= quota_min(change->unused.slots, scope->meter->concurrency);
+		scope->meter->concurrency -= MIN(change->unused.slots, scope->meter->concurrency);
 }

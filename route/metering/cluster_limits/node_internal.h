@@ -38,11 +38,6 @@ struct quota_node {
 	struct quota_transfers transfers;
 };
 
-static inline uint64_t quota_min(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* node.c */
 void quota_read_time(struct quota_node *node);
 uint64_t quota_wait_ns(const struct quota_node *node);

@@ -3,6 +3,7 @@
 #include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum { SAVED_METER_BYTES = 2048 }; /* holds every slot */
 
@@ -113,7 +114,7 @@ char *quota_node_save(struct quota_node *node, size_t *bytes)
 		return NULL;
 	quota_read_time(node);
 	pack_u64(&all, node->time.now_ns);
-	for (const struct trie_entry *at = trie_first(meters); at; at = trie_after(meters, at->name)) {
+	trie_for_each (at, meters) {
 		struct home_meter *meter = at->value;
 		uint8_t memory[SAVED_METER_BYTES];
 		struct packer out = PACKER(memory);
@@ -137,7 +138,8 @@ void quota_node_load(struct quota_node *node, struct slice saved)
 	struct limit_time written;
 
 	quota_read_time(node);
-	written = (struct limit_time){quota_min(unpack_u64(&all), node->time.now_ns), node->time.wall_ns};
+	written = (struct limit_time){unpack_u64(&all), node->time.wall_ns};
+	written.now_ns = MIN(written.now_ns, node->time.now_ns);
 	while (unpack_has_more(&all) && !all.bad) {
 		struct unpacker in = unpacker_over(unpack_string(&all));
 

@@ -145,7 +145,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	writer->reported = escrow_max(writer->reported, escrow_reported_spend(account->escrow, record));
 	/* After a rollback, a lender's record has loans that this node has spent and forgotten. */
 	writer->loan_skipped = writer != &account->own && !gossip_has_own_records(account->escrow->gossip);
-	while (escrow_entry_read(&entries, &entry)) {
+	while (escrow_entry_code(codec_reading(&entries), &entry)) {
 		if (writer->loan_skipped && entry.node == account->own.node)
 			entry.lent = 0;
 		if (!escrow_merge_entry(account, writer, &entry))
@@ -164,15 +164,13 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 void escrow_merge_skipped_loans(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
-	uint8_t id[ESCROW_ID_BYTES];
 
 	FOR_EACH_HOLDER (lender, account) {
 		const struct gossip_record *record;
 
 		if (!lender->loan_skipped || !gossip_has_own_records(escrow->gossip))
 			continue;
-		record = gossip_get(
-			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), lender->node);
+		record = gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, ESCROW_ID(&account->terms.id), lender->node);
 		escrow->broken |= record && !merge_record(account, record);
 	}
 }
@@ -232,7 +230,9 @@ int64_t escrow_spent(const struct escrow_account *account)
 
 int64_t escrow_unreported(const struct escrow *escrow, const struct escrow_id *id)
 {
-	return escrow->host.unreported_nusd ? escrow->host.unreported_nusd(escrow->host.context, id) : 0;
+	return escrow->host.meters.unreported_nusd
+		       ? escrow->host.meters.unreported_nusd(escrow->host.meters.context, id)
+		       : 0;
 }
 
 /* A node that is destroyed after a RETURN may have told only the home of its unaccounted money. */
@@ -270,10 +270,9 @@ static void free_account(void *value)
 static bool load(struct escrow_account *account, struct slice name)
 {
 	const struct escrow *escrow = account->escrow;
-	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_RIGHTS, name);
 	struct escrow_meter meter;
 
-	for (; record; record = gossip_next(record))
+	gossip_for_each (record, escrow->gossip, RECORD_CLASS_RIGHTS, name)
 		if (!merge_record(account, record))
 			return false;
 	escrow_read_holds(account);
@@ -283,7 +282,7 @@ static bool load(struct escrow_account *account, struct slice name)
 	account->last_borrowed = account->own.row.received;
 	account->alert.spent = escrow_spent(account);
 	account->paced_spent = account->last_taken = account->own.row.spent;
-	if (escrow->host.find_meter(escrow->host.context, &account->terms.id, &meter) &&
+	if (escrow_find_meter(escrow, &account->terms.id, &meter) &&
 		meter.share->first_day == account->terms.id.first_day && meter.share->attached) {
 		account->terms.meter = meter;
 		account->terms.limit = meter.share->limit;
@@ -294,8 +293,7 @@ static bool load(struct escrow_account *account, struct slice name)
 
 struct escrow_account *escrow_account_open(struct escrow *escrow, const struct escrow_id *id, uint64_t workspace)
 {
-	uint8_t bytes[ESCROW_ID_BYTES];
-	struct slice name = escrow_id_write(id, bytes);
+	struct slice name = ESCROW_ID(id);
 	struct escrow_account *account = trie_get(&escrow->accounts, name);
 
 	if (escrow_is_over(escrow, escrow_end_day(id)) || id->first_day > escrow_today(escrow) + 1)
@@ -325,10 +323,8 @@ struct escrow_account *escrow_account_open(struct escrow *escrow, const struct e
 /* Closes and frees an account. If memory runs out, it stays open until its next step. */
 void escrow_account_close(struct escrow_account *account)
 {
-	uint8_t bytes[ESCROW_ID_BYTES];
-
 	assert(list_empty(&account->claims));
-	trie_remove(&account->escrow->accounts, escrow_id_write(&account->terms.id, bytes));
+	trie_remove(&account->escrow->accounts, ESCROW_ID(&account->terms.id));
 }
 
 void escrow_account_wake(struct escrow_account *account)
@@ -355,11 +351,10 @@ static bool write_row(struct escrow_account *account, struct slice value)
 {
 	struct escrow *escrow = account->escrow;
 	const struct escrow_id *id = &account->terms.id;
-	uint8_t bytes[ESCROW_ID_BYTES];
 	const struct gossip_record record = {.class = RECORD_CLASS_RIGHTS,
 		.urgent = account->urgent,
 		.expires_s = id->kind == ESCROW_BALANCE ? 0 : (escrow_end_day(id) + KEPT_DAYS) * DAY_S,
-		.id = escrow_id_write(id, bytes),
+		.id = ESCROW_ID(id),
 		.value = value};
 	int rc;
 
@@ -380,7 +375,7 @@ static void write_entries(const struct escrow_account *account, struct packer *w
 		if (!loan)
 			continue;
 		loan->entry.borrowed = escrow_lent(holder, account->own.node);
-		escrow_entry_write(writer, &loan->entry);
+		escrow_entry_code(codec_writing(writer), &loan->entry);
 	}
 }
 
@@ -471,11 +466,11 @@ static void summarize(const struct escrow *escrow, struct summary *summary, cons
 		summary->spent_elsewhere = escrow_add(summary->spent_elsewhere, row.spent);
 		summary->lost_elsewhere = escrow_add(summary->lost_elsewhere, row.lost);
 	}
-	while (escrow_entry_read(&entries, &entry)) {
+	while (escrow_entry_code(codec_reading(&entries), &entry)) {
 		own->lent = escrow_add(own->lent, record->origin == own->node ? entry.lent : 0);
 		own->borrowed = escrow_add(own->borrowed, entry.node == own->node ? entry.lent : 0);
 	}
-	for (ceilings = unpacker_over(row.ceilings); escrow_ceiling_read(&ceilings, &ceiling);)
+	for (ceilings = unpacker_over(row.ceilings); escrow_ceiling_code(codec_reading(&ceilings), &ceiling);)
 		own->ceiling = escrow_max(own->ceiling, ceiling.node == own->node ? ceiling.amount : 0);
 }
 
@@ -486,36 +481,32 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 	struct summary sum = {.own.node = escrow->self};
 	struct escrow_account *account;
 	struct escrow_id id;
+	bool has_rights;
 
 	if (!escrow_id_read(record->id, &id) || trie_get(&escrow->accounts, record->id) ||
 		id.first_day > escrow_today(escrow) + 1)
 		return;
-	for (record = gossip_first(escrow->gossip, record->class, record->id); record; record = gossip_next(record))
-		summarize(escrow, &sum, record);
+	gossip_for_each (each, escrow->gossip, record->class, record->id)
+		summarize(escrow, &sum, each);
 	if ((sum.own.row.spent || sum.spent_elsewhere) && escrow_end_day(&id) > escrow_today(escrow))
 		escrow_note_use(escrow,
 			&(struct escrow_terms){.id = id, .workspace = sum.workspace, .limit = sum.highest_limit});
-	if ((escrow_stands(escrow, &id) ? escrow_block(&sum.own) : escrow_exposure(&sum.own)) > sum.own.row.spent ||
-		escrow_unseen_mints(&sum.own)) {
-		account = escrow_account_open(escrow, &id, sum.workspace);
-		if (account) {
-			account->used_ns = escrow->now_ns;
-			escrow_account_wake(account);
-		}
-	} else if (sum.lacks_bequest || escrow_has_written_off_hold(escrow, &id)) { /* only a step sums these */
-		account = escrow_account_open(escrow, &id, sum.workspace);
-		if (account)
-			escrow_account_wake(account);
-	} else {
-		sum.spent_elsewhere = escrow_add(sum.spent_elsewhere, escrow_unreported(escrow, &id));
-		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, &sum.own.row);
+	has_rights =
+		(escrow_stands(escrow, &id) ? escrow_block(&sum.own) : escrow_exposure(&sum.own)) > sum.own.row.spent ||
+		escrow_unseen_mints(&sum.own);
+	if (!has_rights && !sum.lacks_bequest &&
+		!escrow_has_written_off_hold(escrow, &id)) { /* only a step sums these */
+		escrow_show_spend(escrow, &id, escrow_add(sum.spent_elsewhere, escrow_unreported(escrow, &id)),
+			sum.lost_elsewhere, &sum.own.row);
+	} else if ((account = escrow_account_open(escrow, &id, sum.workspace))) {
+		account->used_ns = has_rights ? escrow->now_ns : 0;
+		escrow_account_wake(account);
 	}
 }
 
 void escrow_show(struct escrow *escrow, const struct escrow_id *id)
 {
-	uint8_t bytes[ESCROW_ID_BYTES];
-	struct slice name = escrow_id_write(id, bytes);
+	struct slice name = ESCROW_ID(id);
 	struct escrow_account *account = trie_get(&escrow->accounts, name);
 	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_RIGHTS, name);
 
@@ -535,13 +526,13 @@ static void tell_unaccounted(
 	struct unpacker entries;
 	struct escrow_row row;
 
-	if (!escrow->host.unaccounted || id->kind >= ESCROW_BALANCE ||
+	if (!escrow->host.meters.unaccounted || id->kind >= ESCROW_BALANCE ||
 		!escrow_row_read(record->value, &row, &entries) || !row.lost)
 		return;
-	for (record = gossip_first(escrow->gossip, record->class, record->id); record; record = gossip_next(record))
-		summarize(escrow, &sum, record);
-	escrow->host.unaccounted(
-		escrow->host.context, id, row.workspace, escrow_add(sum.lost_elsewhere, sum.own.row.lost));
+	gossip_for_each (each, escrow->gossip, record->class, record->id)
+		summarize(escrow, &sum, each);
+	escrow->host.meters.unaccounted(
+		escrow->host.meters.context, id, row.workspace, escrow_add(sum.lost_elsewhere, sum.own.row.lost));
 }
 
 /*

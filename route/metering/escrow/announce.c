@@ -71,7 +71,7 @@ bool escrow_merge_ceilings(struct escrow_account *account, struct slice ceilings
 	struct unpacker reader = unpacker_over(ceilings);
 	struct escrow_ceiling ceiling;
 
-	while (escrow_ceiling_read(&reader, &ceiling))
+	while (escrow_ceiling_code(codec_reading(&reader), &ceiling))
 		if (!merge_ceiling(account, ceiling.node, ceiling.amount))
 			return false;
 	return true;
@@ -82,13 +82,13 @@ size_t escrow_write_ceilings(struct escrow_account *account, struct packer *writ
 	size_t count = 0;
 
 	FOR_EACH_HOLDER (holder, account) {
-		const struct escrow_ceiling ceiling = {holder->node, *announced_by(account, holder)};
+		struct escrow_ceiling ceiling = {holder->node, *announced_by(account, holder)};
 
 		if (ceiling.amount <= escrow_settled_ceiling(&holder->row))
 			continue;
 		count++;
 		if (writer)
-			escrow_ceiling_write(writer, &ceiling);
+			escrow_ceiling_code(codec_writing(writer), &ceiling);
 	}
 	return count;
 }

@@ -59,6 +59,21 @@ static void release_idle(struct escrow_account *account)
 }
 
 /*
+ * Returns the part of a meter that came with a restored store. For a budget, the daily totals say how much; where they
+ * cannot, as in a time zone, it is at most `reported`. A balance or allowance has paid no call here yet.
+ */
+static int64_t inherited_part(const struct escrow_meters *meters, const struct escrow_terms *terms, int64_t reported)
+{
+	int64_t used = escrow_add(*terms->meter.used, 0), lost = escrow_add(*terms->meter.lost, 0), held = used;
+
+	if (terms->id.kind < ESCROW_BALANCE)
+		held = terms->calendar && *terms->calendar ? -1 : meters->inherited_nusd(meters->context, &terms->id);
+	if (held < 0)
+		return escrow_min(escrow_add(used, lost), reported);
+	return escrow_add(escrow_min(held, used), lost);
+}
+
+/*
  * Notes which part of the meter belongs to the node that this one was restored from. A restored store's old receipts
  * are the old node's spend, also where that node's row lacks them.
  */
@@ -73,7 +88,7 @@ static void inherit(struct escrow_account *account)
 	FOR_EACH_HOLDER (holder, account)
 		if (holder->node == escrow->settings.restored_from)
 			reported = holder->row.spent + holder->row.inherited;
-	row->inherited = escrow->host.inherited(escrow->host.context, &account->terms, reported);
+	row->inherited = inherited_part(&escrow->host.meters, &account->terms, reported);
 	if (!row->inherited)
 		return;
 	row->ancestor = escrow->settings.restored_from;
@@ -284,8 +299,8 @@ static void raise_limit(struct escrow_account *account)
 {
 	int64_t lowest = INT64_MAX;
 
-	for (const struct list *at = account->claims.next; at != &account->claims; at = at->next)
-		lowest = escrow_min(lowest, container_of(at, struct escrow_claim, link)->terms.limit);
+	list_for_each (claim, &account->claims, const struct escrow_claim, link)
+		lowest = escrow_min(lowest, claim->terms.limit);
 	if (!list_empty(&account->claims))
 		account->terms.limit = escrow_max(account->terms.limit, lowest);
 }
@@ -390,16 +405,16 @@ void escrow_show_spend(
 {
 	struct escrow_meter meter;
 
-	if (escrow->host.find_meter(escrow->host.context, id, &meter)) {
+	if (escrow_find_meter(escrow, id, &meter)) {
 		if (!begin_share(escrow, meter.share, id->first_day))
 			return;
 		show(&meter, spent, lost + (meter.share->attached ? own->lost : 0));
 		if (meter.share->attached)
 			return;
 	}
-	if ((spent || own->spent) && id->kind < ESCROW_BALANCE && escrow->host.unmetered)
-		escrow->host.unmetered(
-			escrow->host.context, id, escrow_add(spent - lost, own->spent - own->lost), lost + own->lost);
+	if ((spent || own->spent) && id->kind < ESCROW_BALANCE && escrow->host.meters.unmetered)
+		escrow->host.meters.unmetered(escrow->host.meters.context, id,
+			escrow_add(spent - lost, own->spent - own->lost), lost + own->lost);
 }
 
 void escrow_publish(struct escrow_account *account)

@@ -3,6 +3,7 @@
 #include "route/metering/escrow/internal.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 enum { SLICE_ITEMS = 2048 };
@@ -90,7 +91,7 @@ void escrow_send(struct escrow *escrow, uint64_t node, const struct escrow_messa
 		handle(escrow, node, message);
 		return;
 	}
-	escrow_message_write(&writer, message);
+	escrow_message_write(&writer, *message);
 	gossip_send(escrow->gossip, node, (uint8_t)message->type, packed(&writer));
 }
 
@@ -334,11 +335,9 @@ static void note_zone(struct escrow *escrow, uint64_t id)
  */
 static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const struct escrow_terms *terms)
 {
-	uint8_t id[ESCROW_ID_BYTES];
 	struct escrow_account *account = NULL;
 
-	if (terms->meter.share &&
-		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&terms->id, id), escrow->self))
+	if (terms->meter.share && gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, ESCROW_ID(&terms->id), escrow->self))
 		account = escrow_account_open(escrow, &terms->id, terms->workspace);
 	return account && !account->terms.meter.share && escrow_block(&account->own) > 0 ? account : NULL;
 }
@@ -518,7 +517,12 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 {
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
 	struct escrow *escrow = calloc(1, sizeof(*escrow));
-	struct gossip_class class = {.kind = GOSSIP_DURABLE, .context = escrow};
+	const struct gossip_class classes[] = {
+		{RECORD_CLASS_RIGHTS, GOSSIP_DURABLE, .only_grows = true, .amount = spent_in_row, .context = escrow,
+			.changed = escrow_rights_changed},
+		{RECORD_CLASS_HOLD, GOSSIP_DURABLE, .context = escrow, .changed = escrow_hold_changed},
+		{RECORD_CLASS_HOME, GOSSIP_DURABLE, .context = escrow, .changed = escrow_home_changed},
+		{RECORD_CLASS_SPEND, GOSSIP_SOFT, .context = escrow, .changed = escrow_spend_changed}};
 
 	if (!escrow)
 		return NULL;
@@ -541,22 +545,8 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	list_init(&escrow->standing.keys.ages);
 	list_init(&escrow->standing.users.ages);
 	escrow->standing.users.of_users = true;
-	gossip_register(gossip, &(struct gossip_class){.class = RECORD_CLASS_RIGHTS,
-					.kind = GOSSIP_DURABLE,
-					.only_grows = true,
-					.amount = spent_in_row,
-					.context = escrow,
-					.changed = escrow_rights_changed});
-	class.class = RECORD_CLASS_HOLD;
-	class.changed = escrow_hold_changed;
-	gossip_register(gossip, &class);
-	class.class = RECORD_CLASS_HOME;
-	class.changed = escrow_home_changed;
-	gossip_register(gossip, &class);
-	gossip_register(gossip, &(struct gossip_class){.class = RECORD_CLASS_SPEND,
-					.kind = GOSSIP_SOFT,
-					.context = escrow,
-					.changed = escrow_spend_changed});
+	for (size_t i = 0; i < countof(classes); i++)
+		gossip_register(gossip, &classes[i]);
 	return escrow;
 }
 

@@ -54,22 +54,27 @@ struct escrow_alert {
 	bool has_open_top_up; /* of a balance; the service sets it */
 };
 
+/* What the escrow asks of this node's meters, and tells them. All but find() may be NULL. */
+struct escrow_meters {
+	void *context;
+	bool (*find)(void *context, const struct escrow_id *id, struct escrow_meter *meter); /* false: it has none */
+	/* What absent nodes spent in that window, and never told the account. */
+	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
+	/* What a restored store held of a budget's window in UTC; -1: that is not known. */
+	int64_t (*inherited_nusd)(void *context, const struct escrow_id *id);
+	/* All nodes' records of a budget now hold so much as unaccounted. */
+	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
+	/* What all nodes have spent of a budget that has no attached meter here. */
+	void (*unmetered)(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd);
+};
+
 struct escrow_host {
 	void *context;
 	uint64_t (*monotonic_ns)(void *context);
-	void (*wake)(void *context); /* asks for escrow_run() soon */
-	/* False: this node does not count that account. */
-	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
+	void (*wake)(void *context);                                    /* asks for escrow_run() soon */
 	void (*alert)(void *context, const struct escrow_alert *alert); /* at the workspace's home only */
 	const struct majority *majority;                                /* NULL: there are never voters */
-	/* What absent nodes spent in that window, and never told the account. NULL: nothing. */
-	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
-	/* The part of a meter that `restored_from` counts, whose row has `reported`. Needed only with such a node. */
-	int64_t (*inherited)(void *context, const struct escrow_terms *terms, int64_t reported);
-	/* All nodes' records of a budget now hold so much as unaccounted. May be NULL. */
-	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
-	/* What all nodes have spent of a budget that has no attached meter here. May be NULL. */
-	void (*unmetered)(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd);
+	struct escrow_meters meters;
 };
 
 struct escrow_settings {

@@ -2,7 +2,7 @@
 #ifndef ROUTE_METERING_ESCROW_FORMATS_H
 #define ROUTE_METERING_ESCROW_FORMATS_H
 
-#include "core/pack.h"
+#include "core/codec.h"
 #include "route/metering/escrow/escrow.h"
 
 /* A few amounts can be added without a check. */
@@ -102,24 +102,27 @@ struct escrow_message {
 
 uint32_t escrow_end_day(const struct escrow_id *id); /* the first day after the window; UINT32_MAX: it has no end */
 
-struct slice escrow_id_write(const struct escrow_id *id, uint8_t bytes[static ESCROW_ID_BYTES]);
-void escrow_row_write(struct packer *writer, const struct escrow_row *row);
-void escrow_entry_write(struct packer *writer, const struct escrow_entry *entry);
-void escrow_ceiling_write(struct packer *writer, const struct escrow_ceiling *ceiling); /* after the row's end */
-void escrow_home_write(struct packer *writer, uint64_t consent, const struct escrow_term *term);
-void escrow_message_write(struct packer *writer, const struct escrow_message *message);
+struct slice escrow_id_write(struct escrow_id id, uint8_t bytes[static ESCROW_ID_BYTES]);
+#define ESCROW_ID(id) escrow_id_write(*(id), (uint8_t[ESCROW_ID_BYTES]){0}) /* valid until the block ends */
+void escrow_row_write(struct packer *writer, struct escrow_row *row);
+void escrow_home_write(struct packer *writer, uint64_t consent, struct escrow_term term);
+void escrow_message_write(struct packer *writer, struct escrow_message message);
+
+/* These return false after a reader's last one. Ceilings come after the row's end. */
+bool escrow_entry_code(struct codec codec, struct escrow_entry *entry);
+bool escrow_ceiling_code(struct codec codec, struct escrow_ceiling *ceiling);
 
 /* These decode and encode ids and records. A reader returns false if the bytes are malformed. */
 bool escrow_id_read(struct slice bytes, struct escrow_id *id);
 void escrow_row_write_ancestor(struct packer *writer, const struct escrow_row *row); /* after the ceilings */
 void escrow_row_write_end(struct packer *writer, const struct escrow_row *row);      /* after its entries */
 bool escrow_row_read(struct slice value, struct escrow_row *row, struct unpacker *entries);
-bool escrow_entry_read(struct unpacker *entries, struct escrow_entry *entry);        /* also false after the last */
-bool escrow_ceiling_read(struct unpacker *ceilings, struct escrow_ceiling *ceiling); /* likewise */
 bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term);
 bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message *message);
 
-int64_t escrow_take_amount(struct unpacker *reader);
+/* A writer clamps an amount between 0 and ESCROW_AMOUNT_MAX, and a reader fails beyond that. */
+void pack_amount(struct packer *writer, int64_t amount);
+int64_t unpack_amount(struct unpacker *reader);
 
 static inline int64_t escrow_min(int64_t a, int64_t b)
 {

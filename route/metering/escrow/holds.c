@@ -37,6 +37,7 @@ static struct slice write_id(const uint64_t *parts, unsigned count, uint8_t byte
 
 #define HOLD_ID(name) write_id(&(name), 1, (uint8_t[ID_BYTES_MAX]){0})
 #define FORFEIT_ID(node, workspace) write_id((uint64_t[]){node, workspace}, 2, (uint8_t[ID_BYTES_MAX]){0})
+#define HOLDS_OF(account) ((account)->kind < ESCROW_BALANCE ? HOLD_ID((account)->name) : SLICE("")) /* only budgets */
 #define DEBT_ID(node) slice_of(FORFEIT_ID(node, 0).data, 8 + 1)
 
 static bool write_record(struct escrow *escrow, struct slice id, struct slice value)
@@ -50,31 +51,31 @@ static bool write_record(struct escrow *escrow, struct slice id, struct slice va
 	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
 }
 
+static void code_hold(struct codec codec, struct escrow_hold *hold)
+{
+	CODE(codec, u64, hold->workspace);
+	CODE(codec, amount, hold->nusd);
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		CODE(codec, varint, hold->windows[window].first_day);
+		CODE(codec, amount, hold->windows[window].used_nusd);
+	}
+}
+
 static bool read_hold(const struct gossip_record *record, struct escrow_hold *hold)
 {
 	struct unpacker id = unpacker_over(record->id), value = unpacker_over(record->value);
 
 	hold->name = unpack_u64(&id);
-	hold->workspace = unpack_u64(&value);
-	hold->nusd = escrow_take_amount(&value);
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		hold->windows[window].first_day = (uint32_t)unpack_varint(&value);
-		hold->windows[window].used_nusd = escrow_take_amount(&value);
-	}
+	code_hold(codec_reading(&value), hold);
 	return record->id.size == sizeof(hold->name) && !value.bad && hold->workspace;
 }
 
-static bool write_hold(struct escrow *escrow, const struct escrow_hold *hold)
+static bool write_hold(struct escrow *escrow, struct escrow_hold *hold)
 {
 	uint8_t bytes[VALUE_BYTES_MAX];
 	struct packer value = PACKER(bytes);
 
-	pack_u64(&value, hold->workspace);
-	pack_varint(&value, (uint64_t)escrow_add(hold->nusd, 0));
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		pack_varint(&value, hold->windows[window].first_day);
-		pack_varint(&value, (uint64_t)escrow_add(hold->windows[window].used_nusd, 0));
-	}
+	code_hold(codec_writing(&value), hold);
 	return write_record(escrow, HOLD_ID(hold->name), packed(&value));
 }
 
@@ -89,11 +90,9 @@ static uint32_t day_of(const struct gossip_record *record)
  */
 static uint32_t marked_day(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
 {
-	const struct gossip_record *mark =
-		gossip_first(escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
 	uint32_t day = UINT32_MAX;
 
-	for (; mark; mark = gossip_next(mark)) {
+	gossip_for_each (mark, escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(record->origin, workspace)) {
 		struct unpacker value = unpacker_over(mark->value);
 
 		if (unpack_varint(&value) >= record->seq)
@@ -122,10 +121,9 @@ static bool is_written_off(const struct escrow *escrow, const struct gossip_reco
 
 bool escrow_has_written_off_hold(const struct escrow *escrow, const struct escrow_id *id)
 {
-	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(id->name));
 	struct escrow_hold hold;
 
-	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record))
+	gossip_for_each (record, escrow->gossip, RECORD_CLASS_HOLD, HOLDS_OF(id))
 		if (read_hold(record, &hold) && is_written_off(escrow, record, &hold, id))
 			return true;
 	return false;
@@ -133,10 +131,9 @@ bool escrow_has_written_off_hold(const struct escrow *escrow, const struct escro
 
 struct escrow_debt_days escrow_debt_days(const struct gossip *gossip, uint64_t node)
 {
-	const struct gossip_record *record = gossip_first(gossip, RECORD_CLASS_HOLD, DEBT_ID(node));
 	struct escrow_debt_days days = {UINT32_MAX, 0};
 
-	for (; record; record = gossip_next(record)) {
+	gossip_for_each (record, gossip, RECORD_CLASS_HOLD, DEBT_ID(node)) {
 		struct unpacker value = unpacker_over(record->value);
 		uint32_t first = unpack_u32(&value), end = unpack_u32(&value);
 
@@ -215,9 +212,7 @@ static bool precedes_forfeit(const struct escrow_account *account, uint64_t node
 	const uint64_t workspaces[] = {0, account->terms.workspace};
 
 	for (unsigned i = 0; i < 2; i++)
-		for (const struct gossip_record *mark = gossip_first(
-			     account->escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(node, workspaces[i]));
-			mark; mark = gossip_next(mark))
+		gossip_for_each (mark, account->escrow->gossip, RECORD_CLASS_HOLD, FORFEIT_ID(node, workspaces[i]))
 			if (hlc < mark->hlc)
 				return true;
 	return false;
@@ -240,7 +235,6 @@ static void follow_rollback(const struct escrow_account *account, struct escrow_
 void escrow_complete_forfeits(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
-	uint8_t id[ESCROW_ID_BYTES];
 
 	FOR_EACH_HOLDER (holder, account) {
 		const struct gossip_record *record;
@@ -251,8 +245,7 @@ void escrow_complete_forfeits(struct escrow_account *account)
 		if (!holder->forfeited || holder->forfeited == escrow_version(holder) || holder == &account->own ||
 			holder->borrowed > holder->row.received || escrow_is_live(escrow, holder->node))
 			continue;
-		record = gossip_get(
-			escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
+		record = gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, ESCROW_ID(&account->terms.id), holder->node);
 		if (!record || !precedes_forfeit(account, holder->node, record->hlc))
 			continue;
 		if (escrow_unseen_mints(
@@ -268,11 +261,10 @@ void escrow_complete_forfeits(struct escrow_account *account)
 
 int64_t escrow_all_holds_nusd(const struct escrow *escrow, const struct escrow_id *id)
 {
-	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(id->name));
 	struct escrow_hold hold;
 	int64_t nusd = 0;
 
-	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record))
+	gossip_for_each (record, escrow->gossip, RECORD_CLASS_HOLD, HOLDS_OF(id))
 		if (read_hold(record, &hold) && forfeit_day(escrow, record, hold.workspace) == UINT32_MAX)
 			nusd = escrow_add(nusd, hold.nusd);
 	return nusd;
@@ -282,12 +274,11 @@ void escrow_read_holds(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
 	const struct escrow_id *id = &account->terms.id;
-	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOLD, HOLD_ID(id->name));
 	struct escrow_hold hold;
 
 	FOR_EACH_HOLDER (holder, account)
 		holder->floor = holder->written_off = 0;
-	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record)) {
+	gossip_for_each (record, escrow->gossip, RECORD_CLASS_HOLD, HOLDS_OF(id)) {
 		struct escrow_holder *holder;
 		bool written_off;
 
@@ -316,12 +307,11 @@ static void wake_next_window(struct escrow *escrow, const struct escrow_hold *ho
 {
 	struct escrow_id id = {hold->name, hold->windows[window].first_day, (enum escrow_kind)window};
 	struct escrow_account *account = NULL;
-	uint8_t bytes[ESCROW_ID_BYTES];
 
 	if (id.first_day > escrow_today(escrow) + 1)
 		return;
 	id.first_day = escrow_end_day(&id);
-	if (gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&id, bytes), escrow->self))
+	if (gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, ESCROW_ID(&id), escrow->self))
 		account = escrow_account_open(escrow, &id, hold->workspace);
 	if (account)
 		escrow_account_wake(account);
@@ -410,12 +400,11 @@ static void replace_earlier(struct escrow *escrow, struct escrow_hold earlier)
 void escrow_hold_changed(void *context, const struct gossip_record *record, const struct gossip_record *)
 {
 	struct escrow *escrow = context;
-	const struct trie *own = &escrow->holds.own;
 	struct unpacker id = unpacker_over(record->id);
 	struct escrow_hold hold;
 
 	if (record->id.size == ID_BYTES_MAX && unpack_u64(&id) == escrow->self) /* it is back after a forfeit */
-		for (const struct trie_entry *at = trie_first(own); at; at = trie_after(own, at->name))
+		trie_for_each (at, &escrow->holds.own)
 			plan_write(escrow, at->value);
 	if (record->id.size == ID_BYTES_MAX)
 		review_again(escrow);
@@ -429,21 +418,21 @@ void escrow_hold_changed(void *context, const struct gossip_record *record, cons
 
 /* ---- catching up ---- */
 
-/* Whether a majority has answered the latest catch-up. One that has ended without that begins again. */
+/* Returns `has_fetched`. A catch-up that has ended without those records begins again. */
+static bool insist(struct escrow *escrow, bool has_fetched)
+{
+	escrow->holds.wants_catch_up |= !has_fetched && !gossip_catching_up(escrow->gossip);
+	return has_fetched;
+}
+
 static bool has_fetched_voters(struct escrow *escrow)
 {
-	if (!escrow_has_voters(escrow) || majority_has_fetched(escrow->host.majority))
-		return true;
-	escrow->holds.wants_catch_up |= !gossip_catching_up(escrow->gossip);
-	return false;
+	return insist(escrow, !escrow_has_voters(escrow) || majority_has_fetched(escrow->host.majority));
 }
 
 static bool has_fetched(struct escrow *escrow, uint64_t node)
 {
-	if (node == escrow->self || gossip_has_fetched(escrow->gossip, node))
-		return true;
-	escrow->holds.wants_catch_up |= !gossip_catching_up(escrow->gossip);
-	return false;
+	return insist(escrow, node == escrow->self || gossip_has_fetched(escrow->gossip, node));
 }
 
 /*

@@ -45,9 +45,7 @@ void escrow_unsettle(struct escrow *escrow, struct escrow_workspace *workspace)
 
 void escrow_unsettle_all(struct escrow *escrow)
 {
-	const struct trie *workspaces = &escrow->workspaces;
-
-	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+	trie_for_each (at, &escrow->workspaces)
 		escrow_unsettle(escrow, at->value);
 }
 
@@ -86,7 +84,7 @@ static bool write_record(struct escrow *escrow, uint64_t id, uint64_t consent, c
 	struct packer writer = PACKER(bytes);
 	struct gossip_record record = {.class = RECORD_CLASS_HOME, .urgent = true, .id = NAME_OF(id)};
 
-	escrow_home_write(&writer, consent, term);
+	escrow_home_write(&writer, consent, *term);
 	record.value = packed(&writer);
 	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
 }
@@ -204,9 +202,7 @@ static bool proposes(const struct escrow *escrow)
 /* Returns the first home that some node has consented to; 0: none has. */
 static uint64_t any_consent(const struct escrow *escrow, const struct escrow_workspace *workspace)
 {
-	const struct gossip_record *record = gossip_first(escrow->gossip, RECORD_CLASS_HOME, NAME_OF(workspace->id));
-
-	for (; record; record = gossip_next(record))
+	gossip_for_each (record, escrow->gossip, RECORD_CLASS_HOME, NAME_OF(workspace->id))
 		if (consent_in(record))
 			return consent_in(record);
 	return 0;
@@ -242,7 +238,7 @@ bool escrow_awaits_first_home(const struct escrow *escrow)
 {
 	const struct trie *workspaces = &escrow->workspaces;
 
-	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+	trie_for_each (at, workspaces)
 		if (((const struct escrow_workspace *)at->value)->term.generation)
 			return false;
 	return workspaces->count && !escrow->settings.served_alone;
@@ -464,8 +460,8 @@ void escrow_settle_homes(struct escrow *escrow)
 
 bool escrow_homes_are_moving(const struct escrow *escrow)
 {
-	for (const struct list *at = escrow->unsettled.next; at != &escrow->unsettled; at = at->next) {
-		uint64_t holder = container_of(at, struct escrow_workspace, unsettled)->term.holder;
+	list_for_each (workspace, &escrow->unsettled, const struct escrow_workspace, unsettled) {
+		uint64_t holder = workspace->term.holder;
 
 		if (holder == escrow->self ? find_deputy(escrow) != 0
 					   : stays(escrow, gossip_member(escrow->gossip, holder)))

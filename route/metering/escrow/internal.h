@@ -84,6 +84,12 @@ struct escrow {
 	struct escrow_metrics metrics;
 };
 
+static inline bool escrow_find_meter(
+	const struct escrow *escrow, const struct escrow_id *id, struct escrow_meter *meter)
+{
+	return escrow->host.meters.find(escrow->host.meters.context, id, meter);
+}
+
 static inline uint32_t escrow_today(const struct escrow *escrow)
 {
 	return (uint32_t)(gossip_time_ms(escrow->gossip) / ESCROW_DAY_MS);

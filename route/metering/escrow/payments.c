@@ -74,7 +74,7 @@ static struct payment *read_payment(struct escrow_service *service, struct slice
 	post->shard = service->thread;
 	post->kind = (enum ledger_kind)unpack_u8(&reader);
 	post->wall_ns = unpack_varint(&reader);
-	post->amount_nusd = escrow_take_amount(&reader);
+	post->amount_nusd = unpack_amount(&reader);
 	post->workspace = unpack_string(&reader);
 	post->note = unpack_string(&reader);
 	post->reference = unpack_string(&reader);
@@ -441,7 +441,7 @@ static void on_forwarded(struct cluster_call *call)
 	post->repeated = unpack_u8(&reader) != 0;
 	post->number = unpack_varint(&reader);
 	post->state.number = unpack_varint(&reader);
-	post->state.credit_nusd = escrow_take_amount(&reader);
+	post->state.credit_nusd = unpack_amount(&reader);
 	post->result = reader.bad ? -EHOSTUNREACH : call->result;
 	free(call->reply);
 	if (post->result == -EHOSTUNREACH && post->reference.size &&

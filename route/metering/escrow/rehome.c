@@ -136,14 +136,13 @@ static bool move(struct escrow *escrow, struct escrow_workspace *workspace, cons
 
 bool escrow_may_rehome(const struct escrow *escrow, const struct escrow_rehome *rehome)
 {
-	const struct trie *workspaces = &escrow->workspaces;
 	const struct gossip_member *lost = gossip_member(escrow->gossip, rehome->lost);
 
 	if (lost && gossip_runs_outdated(escrow->gossip, lost)) /* it counts as dead, but may still spend */
 		return false;
 	if (!escrow_is_live(escrow, rehome->lost))
 		return true;
-	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+	trie_for_each (at, &escrow->workspaces)
 		if (((const struct escrow_workspace *)at->value)->term.lost == rehome->lost)
 			return rehome->forfeit;
 	return false;
@@ -151,7 +150,6 @@ bool escrow_may_rehome(const struct escrow *escrow, const struct escrow_rehome *
 
 bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome)
 {
-	const struct trie *workspaces = &escrow->workspaces;
 	bool done = true;
 
 	if (!escrow_may_write(escrow))
@@ -165,7 +163,7 @@ bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome)
 	}
 	if (rehome->dry_run)
 		return true;
-	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name)) {
+	trie_for_each (at, &escrow->workspaces) {
 		struct escrow_workspace *workspace = at->value;
 
 		if (!rehome->workspace || workspace->id == rehome->workspace)

@@ -47,7 +47,7 @@ int64_t escrow_reported_spend(const struct escrow *escrow, const struct gossip_r
 	if (escrow_id_read(rights->id, &id))
 		report = gossip_get(escrow->gossip, RECORD_CLASS_SPEND, write_id(&id, bytes), rights->origin);
 	reader = unpacker_over(report ? report->value : SLICE(""));
-	return escrow_take_amount(&reader);
+	return unpack_amount(&reader);
 }
 
 /* Handles another node's report of its spend. A report that comes before its row is read together with that. */
@@ -55,9 +55,8 @@ void escrow_spend_changed(void *context, const struct gossip_record *record, con
 {
 	const struct escrow *escrow = context;
 	const struct escrow_id id = read_id(record->id);
-	uint8_t bytes[ESCROW_ID_BYTES];
 	const struct gossip_record *rights =
-		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, escrow_id_write(&id, bytes), record->origin);
+		gossip_get(escrow->gossip, RECORD_CLASS_RIGHTS, ESCROW_ID(&id), record->origin);
 
 	if (rights)
 		escrow_rights_changed(context, rights, rights);

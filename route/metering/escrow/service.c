@@ -106,16 +106,11 @@ static struct escrow_tenant *next_tenant(struct escrow_service *service, size_t 
 	return first ? container_of(first, struct escrow_tenant, link) : NULL;
 }
 
-static bool may_look(struct escrow_service *service)
-{
-	return cluster_may_count_spend(service->options.cluster);
-}
-
 static void look_at_tenants(struct escrow_service *service, size_t count)
 {
 	struct escrow_tenant *tenant;
 
-	if (!may_look(service))
+	if (!cluster_may_count_spend(service->options.cluster))
 		return;
 	for (size_t i = 0; i < count && (tenant = next_tenant(service, i)); i++) {
 		struct escrow_home home = escrow_home(service->escrow, tenant->hash);
@@ -268,53 +263,6 @@ static void wake(void *context)
 		shard_at_turn_end(service->thread, &service->run);
 }
 
-static bool find_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
-{
-	const struct escrow_service *service = context;
-
-	return service->options.find_meter(service->options.context, id, meter);
-}
-
-static int64_t unreported_nusd(void *context, const struct escrow_id *id)
-{
-	const struct escrow_service *service = context;
-
-	return service->options.unreported_nusd(service->options.context, id);
-}
-
-/*
- * Returns the part of a meter that came with a restored store. For a budget, the daily totals say how much; where they
- * cannot, as in a time zone, it is at most `reported`. A balance or allowance has paid no call here yet.
- */
-static int64_t inherited(void *context, const struct escrow_terms *terms, int64_t reported)
-{
-	const struct escrow_service *service = context;
-	int64_t used = escrow_add(*terms->meter.used, 0), lost = escrow_add(*terms->meter.lost, 0), held = used;
-
-	if (terms->id.kind < ESCROW_BALANCE)
-		held = terms->calendar && *terms->calendar
-			       ? -1
-			       : service->options.inherited_nusd(service->options.context, &terms->id);
-	if (held < 0)
-		return escrow_min(escrow_add(used, lost), reported);
-	return escrow_add(escrow_min(held, used), lost);
-}
-
-static void unaccounted(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd)
-{
-	const struct escrow_service *service = context;
-
-	if (service->options.unaccounted)
-		service->options.unaccounted(service->options.context, id, workspace, nusd);
-}
-
-static void unmetered(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd)
-{
-	const struct escrow_service *service = context;
-
-	service->options.unmetered(service->options.context, id, booked_nusd, lost_nusd);
-}
-
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
@@ -327,7 +275,7 @@ static void alert(void *context, const struct escrow_alert *alert)
 	/* A balance looks low while payments are still on their way into this node's ledger. */
 	if (alert->id.kind != ESCROW_BALANCE ||
 		(gossip_caught_up(escrow_gossip(service)) && list_empty(&tenant->copies)))
-		service->options.alert(service->options.context, tenant->id, &told);
+		service->options.alert(service->options.meters.context, tenant->id, &told);
 }
 
 static void fall_silent(struct escrow_service *service)
@@ -352,7 +300,7 @@ static void configure(struct escrow_service *service)
 		.max_nodes = current->max_nodes,
 		.wait_ns = current->lease_wait_ms * NS_PER_MS,
 		.restored_from = cluster_restored_from(cluster),
-		.awaits_origin = !may_look(service),
+		.awaits_origin = !cluster_may_count_spend(service->options.cluster),
 		.served_alone = service->served_alone};
 
 	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");
@@ -367,7 +315,7 @@ static void configure(struct escrow_service *service)
  */
 static void note_inheritance(struct escrow_service *service)
 {
-	if (!service->speaks || !may_look(service) || !escrow_usage_inherits(service))
+	if (!service->speaks || !cluster_may_count_spend(service->options.cluster) || !escrow_usage_inherits(service))
 		return;
 	look_at_tenants(service, SIZE_MAX);
 	escrow_usage_end_inheritance(service);
@@ -399,7 +347,9 @@ static void run(struct turn_hook *hook)
 		fall_silent(service);
 		return;
 	}
-	if (service->speaks && service->awaits_origin == may_look(service)) /* it cannot wait for the tick */
+	if (service->speaks &&
+		service->awaits_origin ==
+			cluster_may_count_spend(service->options.cluster)) /* it cannot wait for the tick */
 		configure(service);
 	note_inheritance(service);
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
@@ -504,8 +454,8 @@ static bool on_stop(void *context, enum cluster_stop why)
 struct escrow_service *escrow_service_open(const struct escrow_service_options *options)
 {
 	struct escrow_service *service = calloc(1, sizeof(*service));
-	const struct escrow_host host = {service, monotonic_ns, wake, find_meter, alert,
-		cluster_majority(options->cluster), unreported_nusd, inherited, unaccounted, unmetered};
+	const struct escrow_host host = {
+		service, monotonic_ns, wake, alert, cluster_majority(options->cluster), options->meters};
 	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
 	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_WITNESS, .message = on_message,
 		.start = on_start, .tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop,

@@ -12,14 +12,9 @@ struct escrow_service;
 struct escrow_service_options {
 	struct cluster *cluster;
 	struct store *store;
-	void *context;
-	/* As in struct escrow_host. The workspace's id lives as long as the service. */
-	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
+	struct escrow_meters meters; /* the two functions below get its context too */
+	/* The workspace's id lives as long as the service. */
 	void (*alert)(void *context, const char *workspace, const struct escrow_alert *alert);
-	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
-	int64_t (*inherited_nusd)(void *context, const struct escrow_id *id); /* as totals_inherited_nusd() */
-	void (*unaccounted)(void *context, const struct escrow_id *id, uint64_t workspace, int64_t nusd);
-	void (*unmetered)(void *context, const struct escrow_id *id, int64_t booked_nusd, int64_t lost_nusd);
 	int64_t (*booked_nusd)(void *context, struct balance_meter *balance); /* by all nodes' leases; 0: unknown */
 };
 

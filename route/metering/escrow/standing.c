@@ -36,7 +36,7 @@ struct standing {
 	uint64_t look_ns, pause_ns; /* the next look, and the pause after the last BORROW */
 };
 
-#define NAME_OF(id) escrow_id_write(&(struct escrow_id){(id)->name, 0, (id)->kind}, (uint8_t[ESCROW_ID_BYTES]){0})
+#define NAME_OF(id) ESCROW_ID((&(struct escrow_id){(id)->name, 0, (id)->kind}))
 
 static struct standing *find(const struct escrow *escrow, const struct escrow_id *id)
 {
@@ -53,8 +53,7 @@ static int64_t forgiven_in(const struct escrow *escrow, struct escrow_id id, uin
 	struct escrow_meter meter;
 
 	id.first_day = first_day;
-	return id.kind < ESCROW_BALANCE && escrow->host.find_meter(escrow->host.context, &id, &meter) ? meter.forgiven
-												      : 0;
+	return id.kind < ESCROW_BALANCE && escrow_find_meter(escrow, &id, &meter) ? meter.forgiven : 0;
 }
 
 /* Returns a standing account's limit in the window of `id`. What was forgiven raises it only in its own window. */

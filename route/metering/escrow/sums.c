@@ -33,7 +33,7 @@ void escrow_count(struct escrow *escrow, const struct escrow_id *id, uint64_t or
 
 	if (!escrow_row_read(value, &holder.row, &entries))
 		return;
-	while (escrow_entry_read(&entries, &entry)) {
+	while (escrow_entry_code(codec_reading(&entries), &entry)) {
 		holder.lent = escrow_add(holder.lent, entry.lent);
 		lent += entry.node == origin ? 0 : (uint64_t)entry.lent;
 	}

@@ -72,7 +72,7 @@ static bool read_record(const struct gossip_record *record, struct opened *opene
 {
 	struct unpacker reader = unpacker_over(record->value);
 
-	opened->amount_nusd = escrow_take_amount(&reader);
+	opened->amount_nusd = unpack_amount(&reader);
 	opened->reference = unpack_string(&reader);
 	opened->generation = unpack_varint(&reader);
 	opened->fence = unpack_varint(&reader);

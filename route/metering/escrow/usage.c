@@ -22,18 +22,11 @@ struct day_record {
 	struct ledger_day counted, inherited, restored;
 };
 
-static void take_day(struct unpacker *reader, struct ledger_day *day)
+static void code_day(struct codec codec, struct ledger_day *day)
 {
-	day->spend_nusd = escrow_take_amount(reader);
-	day->hosted_nusd = escrow_take_amount(reader);
-	day->hosted_calls = escrow_take_amount(reader);
-}
-
-static void put_day(struct packer *writer, const struct ledger_day *day)
-{
-	pack_varint(writer, (uint64_t)escrow_add(day->spend_nusd, 0));
-	pack_varint(writer, (uint64_t)escrow_add(day->hosted_nusd, 0));
-	pack_varint(writer, (uint64_t)day->hosted_calls);
+	CODE(codec, amount, day->spend_nusd);
+	CODE(codec, amount, day->hosted_nusd);
+	CODE(codec, amount, day->hosted_calls);
 }
 
 static struct day_record read_record(const struct gossip_record *record)
@@ -41,9 +34,9 @@ static struct day_record read_record(const struct gossip_record *record)
 	struct unpacker reader = unpacker_over(record ? record->value : SLICE(""));
 	struct day_record read = {0};
 
-	take_day(&reader, &read.counted);
-	take_day(&reader, &read.inherited);
-	take_day(&reader, &read.restored);
+	code_day(codec_reading(&reader), &read.counted);
+	code_day(codec_reading(&reader), &read.inherited);
+	code_day(codec_reading(&reader), &read.restored);
 	return read;
 }
 
@@ -157,7 +150,7 @@ static void sample_booked(struct escrow_service *service, struct escrow_tenant *
 	if (!tenant->balance || now_ns - tenant->booked_ns < LINES_LAG_NS)
 		return;
 	tenant->earlier_booked_nusd = tenant->booked_nusd;
-	tenant->booked_nusd = service->options.booked_nusd(service->options.context, tenant->balance);
+	tenant->booked_nusd = service->options.booked_nusd(service->options.meters.context, tenant->balance);
 	tenant->booked_ns = now_ns;
 }
 
@@ -204,7 +197,7 @@ void escrow_usage_end_inheritance(struct escrow_service *service)
 		escrow_gossip(service), &(struct gossip_record){.class = RECORD_CLASS_USAGE, .id = NOTED_ID}, NULL);
 }
 
-static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, const struct ledger_day *day)
+static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, struct ledger_day *day)
 {
 	const struct cluster *cluster = service->options.cluster;
 	struct gossip *gossip = escrow_gossip(service);
@@ -227,10 +220,10 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	inherit(&now, &ancestor.counted);
 	if (!has_grown(day, &before.counted) && !has_grown(&now.inherited, &before.inherited))
 		return;
-	put_day(&value, has_grown(day, &before.counted) ? day : &before.counted);
-	put_day(&value, &now.inherited);
+	code_day(codec_writing(&value), has_grown(day, &before.counted) ? day : &before.counted);
+	code_day(codec_writing(&value), &now.inherited);
 	if (now.restored.spend_nusd || now.restored.hosted_calls)
-		put_day(&value, &now.restored);
+		code_day(codec_writing(&value), &now.restored);
 	record.value = packed(&value);
 	if (gossip_write(gossip, &record, NULL) == 0)
 		count(service, &record, &before);

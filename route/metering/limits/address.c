@@ -3,27 +3,6 @@
 
 #include <stdlib.h>
 
-struct set { /* apart from the meters, which are large and lie in memory that is not there until it is used */
-	uint64_t addresses[LIMIT_ADDRESS_WAYS]; /* 0: nobody's */
-	uint64_t used_ns[LIMIT_ADDRESS_WAYS];
-	bool shares; /* its last meter is in use */
-};
-
-struct limit_addresses {
-	struct set sets[LIMIT_ADDRESS_SETS];
-	struct limit_meter meters[LIMIT_ADDRESS_SETS][LIMIT_ADDRESS_WAYS + 1];
-};
-
-struct limit_addresses *limit_addresses_open(void)
-{
-	return calloc(1, sizeof(struct limit_addresses));
-}
-
-void limit_addresses_close(struct limit_addresses *addresses)
-{
-	free(addresses);
-}
-
 uint64_t limit_addresses_quiet_ns(const struct limit_settings *limits)
 {
 	uint64_t length_ns = LIMIT_MINUTE_NS;
@@ -98,15 +77,4 @@ bool limit_addresses_has(const struct limit_addresses *a, const struct limit_met
 	unsigned number = number_of(a, meter), way = number % (LIMIT_ADDRESS_WAYS + 1);
 
 	return way == LIMIT_ADDRESS_WAYS || a->sets[number / (LIMIT_ADDRESS_WAYS + 1)].addresses[way] == address;
-}
-
-uint64_t limit_addresses_in_flight(const struct limit_addresses *a)
-{
-	uint64_t in_flight = 0;
-
-	for (unsigned set = 0; set < LIMIT_ADDRESS_SETS; set++)
-		for (unsigned way = 0; way <= LIMIT_ADDRESS_WAYS; way++)
-			if (way == LIMIT_ADDRESS_WAYS ? a->sets[set].shares : a->sets[set].addresses[way] != 0)
-				in_flight += a->meters[set][way].concurrency;
-	return in_flight;
 }

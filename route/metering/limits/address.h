@@ -11,10 +11,16 @@
 
 enum { LIMIT_ADDRESS_SETS = 256, LIMIT_ADDRESS_WAYS = 15 }; /* and a shared one in each set: 7 MB, as far as used */
 
-struct limit_addresses;
+struct limit_address_set { /* apart from the meters, which are large and lie in memory that is not there until it is used */
+	uint64_t addresses[LIMIT_ADDRESS_WAYS]; /* 0: nobody's */
+	uint64_t used_ns[LIMIT_ADDRESS_WAYS];
+	bool shares; /* its last meter is in use */
+};
 
-struct limit_addresses *limit_addresses_open(void); /* NULL when memory is out */
-void limit_addresses_close(struct limit_addresses *addresses);
+struct limit_addresses { /* zeroed: empty */
+	struct limit_address_set sets[LIMIT_ADDRESS_SETS];
+	struct limit_meter meters[LIMIT_ADDRESS_SETS][LIMIT_ADDRESS_WAYS + 1];
+};
 
 /* How long what was used by these limits is remembered, of a day an hour: who was quiet for longer may lose its count.
  */
@@ -27,7 +33,5 @@ struct limit_meter *limit_addresses_take(
 /* Whether that is still its meter, or one that it shares. */
 bool limit_addresses_has(const struct limit_addresses *addresses, const struct limit_meter *meter, uint64_t address);
 bool limit_addresses_is_shared(const struct limit_addresses *addresses, const struct limit_meter *meter);
-
-uint64_t limit_addresses_in_flight(const struct limit_addresses *addresses);
 
 #endif

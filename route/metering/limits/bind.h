@@ -79,7 +79,7 @@ struct limit_book {
 		struct limit_time time; /* of the last turn */
 	} recounts; /* recount.h */
 	struct limit_history history;         /* filled before anything is bound */
-	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
+	struct limit_addresses *addresses;    /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
 	struct {
 		uint64_t taken, max; /* in all workspaces; a max of 0: no bound */

@@ -34,21 +34,14 @@ struct limit_book *limit_book_open(unsigned shard_count)
 	return book;
 }
 
-static void free_addresses(struct limit_book *book)
-{
-	for (unsigned i = 0; book->addresses && i < book->shard_count; i++)
-		limit_addresses_close(book->addresses[i]);
-	free(book->addresses);
-	free(book->address_debtors);
-}
-
 void limit_book_close(struct limit_book *book)
 {
 	if (CONFIG(CLUSTER) && book->escrow)
 		escrow_service_close(book->escrow);
 	if (CONFIG(CLUSTER) && book->totals)
 		totals_close(book->totals);
-	free_addresses(book);
+	free(book->addresses);
+	free(book->address_debtors);
 	trie_fini(&book->entries);
 	trie_fini(&book->user_spend.leftovers);
 	trie_fini(&book->user_spend.people);
@@ -70,22 +63,9 @@ struct limit_accounts *limit_book_accounts(struct limit_book *book)
 	return &book->accounts;
 }
 
-int64_t limit_book_reserved_nusd(const struct limit_book *book)
-{
-	int64_t reserved_nusd = 0;
-
-	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
-		const struct limit_entry *entry = at->value;
-
-		reserved_nusd += (entry->budget ? budget_meter_reserved(entry->budget) : 0) +
-				 (entry->balance ? entry->balance->reserved_nusd : 0);
-	}
-	return reserved_nusd;
-}
-
 void limit_book_clear_idle_slots(const struct limit_book *book)
 {
-	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+	trie_for_each (at, &book->entries) {
 		const struct limit_entry *entry = at->value;
 
 		if (entry->budget && entry->budget->kept)
@@ -93,20 +73,6 @@ void limit_book_clear_idle_slots(const struct limit_book *book)
 		if (entry->balance_kept)
 			balance_clear_idle_slot(entry->balance, entry->balance_kept);
 	}
-}
-
-uint64_t limit_book_in_flight(const struct limit_book *book)
-{
-	uint64_t in_flight = 0;
-
-	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
-		const struct limit_entry *entry = at->value;
-
-		in_flight += entry->meter.concurrency + (entry->allowance ? allowance_reserved(entry->allowance) : 0);
-	}
-	for (unsigned i = 0; book->addresses && i < book->shard_count; i++)
-		in_flight += limit_addresses_in_flight(book->addresses[i]);
-	return in_flight;
 }
 
 static struct limit_debtor *make_debtors(unsigned count)
@@ -278,20 +244,11 @@ unsigned limit_owner_of_entry(const struct limit_book *book, const struct limit_
 /* Kept from then on: an address is not forgotten because a configuration did not limit it for a while. */
 bool limit_book_open_addresses(struct limit_book *book)
 {
-	unsigned opened = 0;
-
-	if (book->addresses)
-		return true;
-	book->address_debtors = make_debtors(book->shard_count * LIMIT_ADDRESS_DEBTORS);
-	book->addresses = calloc(book->shard_count, sizeof(struct limit_addresses *));
-	while (book->addresses && opened < book->shard_count && (book->addresses[opened] = limit_addresses_open()))
-		opened++;
-	if (book->address_debtors && opened == book->shard_count)
-		return true;
-	free_addresses(book);
-	book->addresses = NULL;
-	book->address_debtors = NULL;
-	return false;
+	if (!book->address_debtors)
+		book->address_debtors = make_debtors(book->shard_count * LIMIT_ADDRESS_DEBTORS);
+	if (!book->addresses)
+		book->addresses = calloc(book->shard_count, sizeof(*book->addresses));
+	return book->address_debtors && book->addresses;
 }
 
 struct limit_debtor *limit_book_address_debtor(const struct limit_book *book, unsigned shard, uint64_t address)

@@ -489,8 +489,9 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 	/* Until the first tick. A store that has served, or that a running process hands over, goes on serving. */
 	book->awaits_owner = !store_counts(store).receipts && cluster_sockets(cluster).listener < 0;
 	book->totals = totals_open(cluster, store);
-	book->escrow = escrow_service_open(&(struct escrow_service_options){cluster, store, book, find_meter, on_alert,
-		unreported_nusd, inherited_nusd, on_unaccounted, on_unmetered, booked_nusd});
+	book->escrow = escrow_service_open(&(struct escrow_service_options){cluster, store,
+		{book, find_meter, unreported_nusd, inherited_nusd, on_unaccounted, on_unmetered}, on_alert,
+		booked_nusd});
 	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
@@ -513,14 +514,9 @@ bool limit_shard_awaits_owner(const struct limit_shard *shard)
 	return shard->book->awaits_owner;
 }
 
-int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)
+const struct escrow_share *limit_balance_share(const struct limit_book *book, struct balance_meter *balance)
 {
-	return limit_accounts_shares(&book->accounts, balance)->elsewhere;
-}
-
-int64_t limit_balance_booked_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)
-{
-	return limit_accounts_shares(&book->accounts, balance)->used_elsewhere;
+	return limit_accounts_shares(&book->accounts, balance);
 }
 
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day)

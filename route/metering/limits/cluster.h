@@ -12,10 +12,8 @@ struct escrow_service *limit_book_escrow(const struct limit_book *book); /* NULL
 struct totals *limit_shard_totals(const struct limit_shard *shard);      /* likewise */
 bool limit_shard_awaits_owner(const struct limit_shard *shard);          /* a new cluster has no owner node yet */
 
-/* Returns what a balance or allowance has paid beyond this node's receipts, unaccounted rights included. Any thread. */
-int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance);
-int64_t limit_balance_booked_elsewhere_nusd(
-	const struct limit_book *book, struct balance_meter *balance); /* without them */
+/* These tell what a balance or allowance has paid beyond this node's receipts. Any thread. */
+const struct escrow_share *limit_balance_share(const struct limit_book *book, struct balance_meter *balance);
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day);
 
 #endif

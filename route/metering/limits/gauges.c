@@ -56,8 +56,7 @@ static void print_owners(
 	char memory[NAME_BYTES_MAX];
 	struct slice prefix = slice_of(limit_name(memory, owner, SLICE(""), "").data, 1);
 
-	for (const struct trie_entry *at = trie_after(subjects, prefix); at && slice_starts_with(at->name, prefix);
-		at = trie_after(subjects, at->name)) {
+	trie_for_each_under (at, subjects, prefix) {
 		const struct limit_subject *subject = at->value;
 
 		printing->truncated |= printing->owners++ >= OWNERS_MAX;

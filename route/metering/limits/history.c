@@ -31,17 +31,11 @@ static void append(struct limit_history *history, uint64_t id, enum limit_kind k
 		(struct limit_history_row){.meter = id, .kind = (uint16_t)kind, .at = at, .amount = amount};
 }
 
-static int compare_rows(const void *left, const void *right)
-{
-	const struct limit_history_row *a = left, *b = right;
-
-	return (a->meter > b->meter) - (a->meter < b->meter);
-}
-
 static void sort(struct limit_history *history)
 {
 	if (history->count)
-		qsort(history->rows, history->count, sizeof(*history->rows), compare_rows);
+		qsort(history->rows, history->count, sizeof(*history->rows),
+			array_compare_u64); /* a row begins with its meter */
 }
 
 /* Returns the meter's first row among the first `count`; `count` if it has none. */

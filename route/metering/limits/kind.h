@@ -37,18 +37,15 @@ struct limit_kind_row {
 
 extern const struct limit_kind_row limit_kinds[LIMIT_KINDS];
 
-const char *limit_kind_name(enum limit_kind kind);
-const char *limit_kind_unit(enum limit_kind kind);
-
 /* Returns the configured limit of that kind, or 0 if it is not limited. */
 static inline uint64_t limit_setting(const struct limit_settings *limits, enum limit_kind kind)
 {
 	return *(const uint64_t *)(const void *)((const char *)limits + limit_kinds[kind].setting_at);
 }
 
-static inline void limit_set(struct limit_settings *limits, enum limit_kind kind, uint64_t limit)
+static inline uint64_t *limit_setting_at(struct limit_settings *limits, enum limit_kind kind)
 {
-	*(uint64_t *)(void *)((char *)limits + limit_kinds[kind].setting_at) = limit;
+	return (uint64_t *)(void *)((char *)limits + limit_kinds[kind].setting_at);
 }
 
 bool limit_settings_any(const struct limit_settings *limits);        /* false for NULL */

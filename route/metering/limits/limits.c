@@ -43,7 +43,7 @@ void limit_request_init(
 
 static struct limit_addresses *addresses_of(const struct limit_request *request)
 {
-	return request->shard->book->addresses[request->owner];
+	return &request->shard->book->addresses[request->owner];
 }
 
 /* On the owner shard: what it is held against. `meter` is an address's, which is found when it is decided. */
@@ -464,7 +464,7 @@ static void settle_money(
 void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
 	uint64_t address, const struct limit_return *back)
 {
-	const struct limit_addresses *addresses = address ? owner->book->addresses[owner->shard->index] : NULL;
+	const struct limit_addresses *addresses = address ? &owner->book->addresses[owner->shard->index] : NULL;
 	struct limit_time time = limit_time_of(owner);
 	struct limit_scope own;
 

@@ -110,10 +110,6 @@ void limit_book_close(struct limit_book *book);           /* after the last shar
 
 struct limit_accounts *limit_book_accounts(struct limit_book *book);
 
-/* Over all meters, and what is reserved of allowances; when no shard runs any more. */
-uint64_t limit_book_in_flight(const struct limit_book *book);
-int64_t limit_book_reserved_nusd(const struct limit_book *book);
-
 /*
  * A retired process settles its calls in the shared accounts, but may have no slot for them (store/reservations.h).
  * So the slots of idle accounts are cleared, or the next start would hold those calls as unaccounted. Call it after the

@@ -28,18 +28,6 @@ struct line {
 	bool is_of_user;
 };
 
-const char *limit_kind_name(enum limit_kind kind)
-{
-	assert(kind < LIMIT_KINDS);
-	return limit_kinds[kind].name;
-}
-
-const char *limit_kind_unit(enum limit_kind kind)
-{
-	assert(kind < LIMIT_KINDS);
-	return limit_kinds[kind].unit;
-}
-
 static void *member_of(struct limit_meter *meter, enum limit_kind kind)
 {
 	return (char *)meter + limit_kinds[kind].meter_at;

@@ -5,7 +5,7 @@
 
 static const char *kind_label(unsigned kind)
 {
-	return limit_kind_name(kind);
+	return limit_kinds[kind].name;
 }
 
 static const struct metrics_row rows[] = {

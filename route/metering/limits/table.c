@@ -161,14 +161,9 @@ bool limit_bind_key(const struct limit_binder *binder, const struct key_settings
 	return bind_subject(binder->table, &b, LIMIT_KEY, key->id);
 }
 
-bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person)
+bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person, bool is_set)
 {
-	return !CONFIG(CLUSTER) || !binder->book->cluster || user_reports_watch_person(binder, person, true);
-}
-
-bool limit_unbind_person(const struct limit_binder *binder, const struct person_settings *person)
-{
-	return !CONFIG(CLUSTER) || !binder->book->cluster || user_reports_watch_person(binder, person, false);
+	return !CONFIG(CLUSTER) || !binder->book->cluster || user_reports_watch_person(binder, person, is_set);
 }
 
 bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace)

@@ -40,8 +40,7 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 bool limit_bind_team(const struct limit_binder *binder, const struct team_settings *team);
 bool limit_bind_key(
 	const struct limit_binder *binder, const struct key_settings *key, const struct team_settings *team);
-bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person);
-bool limit_unbind_person(const struct limit_binder *binder, const struct person_settings *person);
+bool limit_bind_person(const struct limit_binder *binder, const struct person_settings *person, bool is_set);
 /* Has `id` count as `user`, which may be the same. Its receipts count from `first_day` of UTC on. */
 bool limit_link_user(const struct limit_binder *binder, const char *id, const char *user, uint32_t first_day);
 bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace);

@@ -75,10 +75,9 @@ static bool make_meter(const struct limit_binding *b, struct user_leftover *left
 
 bool user_leftovers_bind(const struct limit_binding *b)
 {
-	const struct trie *leftovers = &b->book->user_spend.leftovers;
 	uint32_t workspace = limit_workspace_tag(b->workspace->id);
 
-	for (const struct trie_entry *at = trie_first(leftovers); at; at = trie_after(leftovers, at->name)) {
+	trie_for_each (at, &b->book->user_spend.leftovers) {
 		struct user_leftover *leftover = at->value;
 
 		if (leftover->workspace == workspace && !leftover->meter && !make_meter(b, leftover))

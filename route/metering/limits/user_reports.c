@@ -34,13 +34,11 @@ static struct slice person_name(
 
 unsigned user_own_windows(const struct limit_book *book, const char *workspace, const char *name)
 {
-	const struct trie *people = &book->user_spend.people;
 	char memory[NAME_BYTES_MAX];
 	struct slice prefix = person_name(memory, workspace, name, "");
 	unsigned bits = 0;
 
-	for (const struct trie_entry *at = trie_after(people, prefix); at && slice_starts_with(at->name, prefix);
-		at = trie_after(people, at->name))
+	trie_for_each_under (at, &book->user_spend.people, prefix)
 		bits |= (unsigned)(uintptr_t)at->value;
 	return bits;
 }
@@ -114,7 +112,6 @@ bool user_reports_watch_default(const struct limit_binding *b, const struct budg
 	char memory[NAME_BYTES_MAX];
 	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
 	struct limit_entry *all = bits ? limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "") : NULL;
-	const struct trie_entry *at;
 	unsigned new_bits;
 
 	if ((bits && !all) || has_new_match < 0)
@@ -124,8 +121,7 @@ bool user_reports_watch_default(const struct limit_binding *b, const struct budg
 		b->book->user_spend.sweep.is_due = true;
 	else if (bits & USER_VARIES)
 		return true;
-	at = trie_after(&b->book->entries, prefix);
-	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
+	trie_for_each_under (at, &b->book->entries, prefix) {
 		const struct limit_entry *user = at->value;
 
 		if (user->budget && !user->budget->match &&
@@ -269,12 +265,10 @@ static bool sweep_user(const struct limit_binder *binder, struct slice name)
  */
 static void end_sweep(const struct limit_binder *binder)
 {
-	const struct trie *subjects = &binder->table->subjects;
 	const struct slice prefix = slice_of(&(char){'0' + LIMIT_WORKSPACE}, 1);
 	struct limit_binding b = limit_binding_of(binder);
 
-	for (const struct trie_entry *at = trie_after(subjects, prefix); at && slice_starts_with(at->name, prefix);
-		at = trie_after(subjects, at->name)) {
+	trie_for_each_under (at, &binder->table->subjects, prefix) {
 		b.workspace = ((const struct limit_subject *)at->value)->workspace;
 		if (!user_leftovers_bind(&b))
 			return;

@@ -50,11 +50,6 @@ void allowance_bring_back(struct allowance_meter *meter, uint32_t moment, uint64
 		meter->accounts[i].used_tokens += used_tokens - counted;
 }
 
-uint64_t allowance_reserved(const struct allowance_meter *meter)
-{
-	return meter->accounts[0].reserved_tokens + meter->accounts[1].reserved_tokens;
-}
-
 int64_t allowance_rest_nusd(int64_t nusd, uint64_t tokens, uint64_t free_tokens)
 {
 	if (free_tokens >= tokens)

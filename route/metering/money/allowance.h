@@ -31,9 +31,6 @@ void allowance_settle(const struct allowance *allowance, uint32_t moment, uint64
 /* At least so much was used in the month of `moment` before the start. */
 void allowance_bring_back(struct allowance_meter *meter, uint32_t moment, uint64_t used_tokens);
 
-/* In both months; 0 when nothing is under way. */
-uint64_t allowance_reserved(const struct allowance_meter *meter);
-
 /* What is left to pay of a price for so many tokens, of which so many are free; rounded up. */
 int64_t allowance_rest_nusd(int64_t nusd, uint64_t tokens, uint64_t free_tokens);
 

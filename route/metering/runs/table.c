@@ -1,6 +1,7 @@
 /* If the file has a wrong header or length, all runs start from zero, with a warning. */
 #include "route/metering/runs/table.h"
 
+#include "core/codec.h"
 #include "core/rand.h"
 #include "store/disk.h"
 #include "store/receipt.h"
@@ -491,36 +492,27 @@ bool run_table_lose(
 
 /* ---- between nodes ---- */
 
+static void code_row(struct codec codec, struct copy *copy)
+{
+	CODE(codec, u64, copy->writer);
+	CODE(codec, u64, copy->claimed_nusd);
+	CODE(codec, u64, copy->released_nusd);
+	CODE(codec, u64, copy->used_nusd);
+	CODE(codec, u32, copy->claimed_calls);
+	CODE(codec, u32, copy->released_calls);
+	CODE(codec, u32, copy->used_calls);
+	CODE(codec, u32, copy->started_s);
+}
+
 void run_table_pack(struct run_table *table, const struct run_id *id, uint32_t now_s, struct packer *rows)
 {
 	struct copy copy;
 
 	FOR_EACH_ROW(row, settled_bucket(table, id, now_s))
 	{
-		if (!visit(row, id, now_s, &copy))
-			continue;
-		pack_u64(rows, copy.writer);
-		pack_u64(rows, copy.claimed_nusd);
-		pack_u64(rows, copy.released_nusd);
-		pack_u64(rows, copy.used_nusd);
-		pack_u32(rows, copy.claimed_calls);
-		pack_u32(rows, copy.released_calls);
-		pack_u32(rows, copy.used_calls);
-		pack_u32(rows, copy.started_s);
+		if (visit(row, id, now_s, &copy))
+			code_row(codec_writing(rows), &copy);
 	}
-}
-
-static bool unpack_row(struct unpacker *rows, struct copy *copy)
-{
-	copy->writer = unpack_u64(rows);
-	copy->claimed_nusd = unpack_u64(rows);
-	copy->released_nusd = unpack_u64(rows);
-	copy->used_nusd = unpack_u64(rows);
-	copy->claimed_calls = unpack_u32(rows);
-	copy->released_calls = unpack_u32(rows);
-	copy->used_calls = unpack_u32(rows);
-	copy->started_s = unpack_u32(rows);
-	return !rows->bad && copy->writer > WRITER_BUSY;
 }
 
 static void raise_calls(_Atomic uint32_t *sum, uint32_t to)
@@ -559,9 +551,11 @@ bool run_table_merge(struct run_table *table, const struct run_id *id, uint32_t 
 
 	if (rows.size > RUN_PACKED_BYTES_MAX)
 		return false;
-	while (unpack_has_more(&reader))
-		if (!unpack_row(&reader, &copy) || !merge_row(table, id, now_s, &copy))
+	while (unpack_has_more(&reader)) {
+		code_row(codec_reading(&reader), &copy);
+		if (reader.bad || copy.writer <= WRITER_BUSY || !merge_row(table, id, now_s, &copy))
 			return false;
+	}
 	return true;
 }
 

@@ -87,18 +87,20 @@ static bool is_forfeited(const struct gossip *gossip, const struct gossip_record
 	return at && !is_up(gossip, tags->origin);
 }
 
+/* Reads a record's tags. The present one comes only if its node is gone, since its calls may else be running. */
+static struct unpacker ended_tags(const struct gossip_record *record, bool is_gone)
+{
+	return unpacker_over(slice_after(record->value, (is_gone ? 1 : 2) * sizeof(uint32_t)));
+}
+
 void run_writers_end_claims(const struct run_exchange *exchange, uint32_t now_s)
 {
 	const struct gossip *gossip = cluster_gossip(exchange->cluster);
 
-	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID); at;
-		at = gossip_next(at)) {
+	gossip_for_each (at, gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID) {
 		bool forfeited = is_forfeited(gossip, at, 0) || is_forfeited(gossip, at, exchange->workspace);
-		struct unpacker tags = unpacker_over(at->value);
+		struct unpacker tags = ended_tags(at, forfeited);
 
-		unpack_u32(&tags);
-		if (!forfeited)
-			unpack_u32(&tags); /* the present tag's calls may be running */
 		for (uint32_t tag; (tag = unpack_u32(&tags));)
 			run_table_end_claims(exchange->table, &exchange->id, now_s, tag, forfeited);
 	}
@@ -133,14 +135,10 @@ int64_t run_writers_stranded_nusd(const struct run_exchange *exchange, uint32_t 
 
 	if (running >= 0)
 		return MAX(run_table_open_nusd(exchange->table, &exchange->id, now_s, RUN_ANY_TAG) - running, 0);
-	for (const struct gossip_record *at = gossip_first(gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID); at;
-		at = gossip_next(at)) {
+	gossip_for_each (at, gossip, RECORD_CLASS_RUN_WRITER, TAGS_ID) {
 		const struct gossip_member *member = gossip_member(gossip, at->origin);
-		struct unpacker tags = unpacker_over(at->value);
+		struct unpacker tags = ended_tags(at, !member || !gossip_is_live(member));
 
-		unpack_u32(&tags);
-		if (member && gossip_is_live(member))
-			unpack_u32(&tags); /* the present tag's calls may be running */
 		for (uint32_t tag; (tag = unpack_u32(&tags));)
 			nusd = add_nusd(nusd, run_table_open_nusd(exchange->table, &exchange->id, now_s, tag));
 	}

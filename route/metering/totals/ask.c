@@ -355,8 +355,7 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
  */
 static bool copy_surplus(struct totals_ask *ask, const struct totals_node *node)
 {
-	struct node_day counted;
-	const struct totals_node *restored_node = totals_counted_elsewhere(ask->totals, node, 0, &counted);
+	const struct totals_node *restored_node = totals_restored_node(ask->totals, node);
 	uint64_t end_day = restored_node ? MIN(restored_node->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1) : 0;
 
 	if (!restored_node || ask->query->kind != STORE_QUERY_SPEND)

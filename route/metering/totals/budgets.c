@@ -55,9 +55,8 @@ void totals_follow_members(struct totals *totals)
 /* False: the node has no row of the account. */
 static bool read_row(struct totals *totals, uint64_t node, struct escrow_id account, struct escrow_row *row)
 {
-	uint8_t id[ESCROW_ID_BYTES];
 	const struct gossip_record *record =
-		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, escrow_id_write(&account, id), node);
+		gossip_get(cluster_gossip(totals->cluster), RECORD_CLASS_RIGHTS, ESCROW_ID(&account), node);
 	struct unpacker entries;
 
 	return record && escrow_row_read(record->value, row, &entries);

@@ -89,12 +89,6 @@ void totals_pack_node(const struct node_record *node, struct packer *writer);
 void totals_of_day(
 	struct totals *totals, uint64_t node, uint32_t day, struct day_totals *base, struct day_totals *changes);
 bool totals_node_day(struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day);
-/* These set only the day's `counted` totals: to what a restored store began with, and to the part of the node's own
- * daily totals that another node counts. The second returns the node that has inherited that part, or NULL. */
-void totals_inherited(
-	struct totals *totals, const struct totals_node *restored_node, uint32_t day, struct node_day *node_day);
-const struct totals_node *totals_counted_elsewhere(
-	struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day);
 struct node_day totals_inherited_day(struct totals *totals, const struct totals_node *restored_node, uint32_t day);
 const struct totals_node *totals_restored_node(const struct totals *totals, const struct totals_node *node);
 void totals_forget_sums(struct totals *totals);

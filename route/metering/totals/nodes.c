@@ -157,40 +157,25 @@ bool totals_have_shared_receipts(const struct totals *totals)
 /*
  * Reads what a restored node has inherited of a day. Before its first day, all that a restored node has is inherited.
  */
-void totals_inherited(
-	struct totals *totals, const struct totals_node *restored_node, uint32_t day, struct node_day *node_day)
-{
-	*node_day = (struct node_day){.day = day};
-	if (day < totals_born_day(restored_node))
-		totals_of_day(totals, restored_node->id, day, &node_day->counted_base, &node_day->counted_changes);
-	else
-		node_day->counted_changes = day_totals_of(totals, restored_node->id, TOTALS_INHERITED, day);
-}
-
 struct node_day totals_inherited_day(struct totals *totals, const struct totals_node *restored_node, uint32_t day)
 {
-	struct node_day counted;
+	struct node_day inherited = {.day = day};
 
-	totals_inherited(totals, restored_node, day, &counted);
-	return (struct node_day){.day = day, .base = counted.counted_base, .changes = counted.counted_changes};
-}
-
-const struct totals_node *totals_counted_elsewhere(
-	struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day)
-{
-	const struct totals_node *restored_node = totals_restored_node(totals, node);
-
-	*node_day = (struct node_day){.day = day};
-	if (restored_node)
-		totals_inherited(totals, restored_node, day, node_day);
-	return restored_node;
+	if (day < totals_born_day(restored_node))
+		totals_of_day(totals, restored_node->id, day, &inherited.base, &inherited.changes);
+	else
+		inherited.changes = day_totals_of(totals, restored_node->id, TOTALS_INHERITED, day);
+	return inherited;
 }
 
 /* Reads a node's own totals of a day. False: the node has no part of that day. */
 bool totals_node_day(struct totals *totals, const struct totals_node *node, uint32_t day, struct node_day *node_day)
 {
-	const struct totals_node *restored_node = totals_counted_elsewhere(totals, node, day, node_day);
+	const struct totals_node *restored_node = totals_restored_node(totals, node);
+	const struct node_day counted =
+		restored_node ? totals_inherited_day(totals, restored_node, day) : (struct node_day){0};
 
+	*node_day = (struct node_day){.day = day, .counted_base = counted.base, .counted_changes = counted.changes};
 	totals_of_day(totals, node->id, day, &node_day->base, &node_day->changes);
 	if (restored_node && !node_day->counted_changes.receipts && day < totals_born_day(restored_node) &&
 		restored_node->is.unsent_until_s && restored_node->is.unsent_since_s / DAY_S <= day)

@@ -61,14 +61,13 @@ static bool covers(struct totals *totals, const struct totals_node *node)
 	bool has_any = false;
 
 	for (uint32_t day = self->first_day; day < self->end_day; day++) {
-		struct node_day inherited;
+		const struct node_day inherited = totals_inherited_day(totals, self, day);
 		struct day_totals base, changes;
 
-		totals_inherited(totals, self, day, &inherited);
 		totals_of_day(totals, node->id, day, &base, &changes);
-		if (changes.receipts < inherited.counted_changes.receipts)
+		if (changes.receipts < inherited.changes.receipts)
 			return false;
-		has_any |= inherited.counted_changes.receipts > 0;
+		has_any |= inherited.changes.receipts > 0;
 	}
 	return has_any || node->is.store_id == cluster_identity(totals->cluster)->restored_from;
 }

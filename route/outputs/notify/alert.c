@@ -7,6 +7,7 @@
 #include "core/ulid.h"
 #include "route/control/tenancy/keys.h"
 #include "route/metering/limits/cluster.h"
+#include "route/metering/money/share.h"
 #include "route/outputs/notify/auto_reload.h"
 
 #include <ctype.h>
@@ -287,8 +288,8 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 	} else if (subject->balance && !own->retired) {
 		auto_reload_look(own, subject->workspace, subject->balance->meter, alert->mark == BUDGET_FULL,
 			&(struct auto_reload_cluster){limit_book_escrow(limits->book),
-				limit_balance_elsewhere_nusd(limits->book, subject->balance->meter),
-				limit_balance_booked_elsewhere_nusd(limits->book, subject->balance->meter),
+				limit_balance_share(limits->book, subject->balance->meter)->elsewhere,
+				limit_balance_share(limits->book, subject->balance->meter)->used_elsewhere,
 				alert->has_open_top_up});
 	}
 }

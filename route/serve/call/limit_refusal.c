@@ -47,7 +47,7 @@ static void print_limit(
 	} else {
 		text_append(message, "The limit of ", scope_of_limit(answer->place)->words, " is reached: ");
 	}
-	text_append(message, answer->limit, " ", limit_kind_unit(answer->kind), " for ");
+	text_append(message, answer->limit, " ", limit_kinds[answer->kind].unit, " for ");
 	named_scope_print(owner, false, message);
 	if (answer->fits_ns == LIMIT_NEVER_NS) {
 		text_literal(message, ". Send less, or allow fewer output tokens.");
@@ -59,7 +59,7 @@ static void print_limit(
 
 static enum call_step refuse_rate(struct call *call, const struct limit_request *limit)
 {
-	struct slice kind = slice_of_string(limit_kind_name(limit->answer.kind));
+	struct slice kind = slice_of_string(limit_kinds[limit->answer.kind].name);
 	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
 	struct text header = arena_text(&call->request->arena, HEADER_BYTES);
 	struct named_scope owner = call_name_limit(call, limit->answer.place);

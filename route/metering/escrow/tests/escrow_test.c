@@ -238,9 +238,9 @@ static void unaccounted_money_that_only_the_home_has_heard_of_is_not_shown_as_sp
 	assert_int_equal(nodes[2].share.lost, 40);
 }
 
-static int64_t whole_meter(void *, const struct escrow_terms *terms, int64_t)
+static int64_t whole_meter(void *node, const struct escrow_id *)
 {
-	return *terms->meter.used;
+	return ((struct node *)node)->used;
 }
 
 /* The old node has spent 3,000 and reported 1,000 when it is cut off. Another node starts from its backup. */
@@ -251,7 +251,7 @@ static void restore_unreported_spend(void)
 	assert_true(spends(&nodes[1], 2000, LIMIT));
 	core_isolate(nodes[1].core, 30 * NS_PER_S);
 	nodes[2].used = 3000;
-	nodes[2].escrow->host.inherited = whole_meter;
+	nodes[2].escrow->host.meters.inherited_nusd = whole_meter;
 	nodes[2].escrow->settings.restored_from = nodes[1].core->identity.id;
 	assert_true(spends(&nodes[2], 1, LIMIT));
 	run_ms(3000);

@@ -85,7 +85,7 @@ void open_cluster(unsigned count, unsigned regions, enum cluster_budget mode)
 			.context = &nodes[i], .now_ns = monotonic_ns, .seeds = list_seeds, .changed = wake};
 		struct majority *majority = has_majority ? majority_open(network->cores[i].gossip, &voting) : NULL;
 		const struct escrow_host host = {
-			&nodes[i], monotonic_ns, wake, find_meter, on_alert, majority, NULL, NULL, NULL, NULL};
+			&nodes[i], monotonic_ns, wake, on_alert, majority, {.context = &nodes[i], .find = find_meter}};
 		const struct escrow_settings settings = {.mode = mode,
 			.epsilon_percent = 20,
 			.max_nodes = count,

@@ -19,7 +19,7 @@ static bool find_no_meter(void *, const struct escrow_id *, struct escrow_meter 
 static void open_service(struct test_node *node)
 {
 	struct escrow_service *service = escrow_service_open(&(struct escrow_service_options){
-		.cluster = node->cluster, .store = node->store, .find_meter = find_no_meter});
+		.cluster = node->cluster, .store = node->store, .meters.find = find_no_meter});
 
 	assert_non_null(service);
 	assert_true(escrow_add_workspace(service, WORKSPACE, NULL));

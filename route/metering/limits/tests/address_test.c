@@ -1,6 +1,7 @@
 /* The table of addresses: places that are kept, given on and shared, and an allowance that no number of addresses
  * widens. */
 #include "route/metering/limits/address.h"
+#include "route/metering/limits/tests/audit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,6 +9,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdlib.h>
 
 #define QUIET_NS limit_addresses_quiet_ns(&minute)
 #define START_NS (100 * NS_PER_S)
@@ -51,7 +53,7 @@ static void test_quiet(void **state)
 
 static void test_kept(void **state)
 {
-	struct limit_addresses *a = limit_addresses_open();
+	struct limit_addresses *a = calloc(1, sizeof(*a));
 	struct limit_meter *first;
 
 	(void)state;
@@ -63,13 +65,13 @@ static void test_kept(void **state)
 	assert_true(limit_addresses_has(a, first, address(0)));
 	assert_false(limit_addresses_has(a, first, address(1)));
 	assert_false(limit_addresses_is_shared(a, first));
-	limit_addresses_close(a);
+	free(a);
 }
 
 /* Who finds no place shares one allowance with all others that find none; who has one does not notice. */
 static void test_full(void **state)
 {
-	struct limit_addresses *a = limit_addresses_open();
+	struct limit_addresses *a = calloc(1, sizeof(*a));
 	unsigned admitted = 0;
 
 	(void)state;
@@ -88,13 +90,13 @@ static void test_full(void **state)
 		assert_true(admits(take(a, i, START_NS + NS_PER_S), START_NS + NS_PER_S));
 		assert_false(admits(take(a, i, START_NS + NS_PER_S), START_NS + NS_PER_S));
 	}
-	limit_addresses_close(a);
+	free(a);
 }
 
 /* The place of who was quiet longest, and of nobody with a request under way. */
 static void test_given_on(void **state)
 {
-	struct limit_addresses *a = limit_addresses_open();
+	struct limit_addresses *a = calloc(1, sizeof(*a));
 	struct limit_meter *meters[LIMIT_ADDRESS_WAYS];
 
 	(void)state;
@@ -111,7 +113,7 @@ static void test_given_on(void **state)
 	assert_true(admits(meters[0], START_NS + QUIET_NS + 1));
 	assert_true(admits(meters[0], START_NS + QUIET_NS + 1));
 	assert_ptr_equal(take(a, 0, START_NS + QUIET_NS + 2), meters[1]);
-	limit_addresses_close(a);
+	free(a);
 }
 
 int main(void)

@@ -259,7 +259,7 @@ static void test_decisions(void **state)
 				(unsigned long long)answer.requests.remaining,
 				(unsigned long long)answer.tokens.remaining);
 		if (!row->admitted && (answer.kind != row->kind || answer.place != row->place))
-			fail_msg("%s: %s of %s", row->what, limit_kind_name(answer.kind),
+			fail_msg("%s: %s of %s", row->what, limit_kinds[answer.kind].name,
 				scope_of_limit(answer.place)->words);
 	}
 }

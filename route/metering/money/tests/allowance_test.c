@@ -12,6 +12,11 @@
 
 enum { DAY = 20454 /* 2026-01-01 */, CALLS = 64, SEEDS = 50 };
 
+static uint64_t allowance_reserved(const struct allowance_meter *meter)
+{
+	return meter->accounts[0].reserved_tokens + meter->accounts[1].reserved_tokens;
+}
+
 static void test_a_month(void **state)
 {
 	struct allowance_meter meter = {0};

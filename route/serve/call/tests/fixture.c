@@ -2,6 +2,7 @@
 #include "route/serve/call/tests/fixture.h"
 
 #include "core/clock_boot.h"
+#include "route/metering/limits/tests/audit.h"
 #include "route/routing/deployments/call.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/access/lockout.h"
