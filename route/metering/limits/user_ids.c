@@ -7,6 +7,7 @@
 #include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/limits/recount.h"
+#include "route/metering/limits/terms.h"
 #include "route/metering/limits/unaccounted.h"
 #include "route/metering/money/budget_recovery.h"
 #include "store/store.h"
