@@ -268,7 +268,7 @@ static bool shows_thoughts(const struct attempt *attempt)
 
 bool attempt_shows_output(const struct attempt *attempt)
 {
-	if (!attempt->payload->stream || !attempt->committed || payload_wants_images(attempt->payload) ||
+	if (!attempt->committed || payload_wants_images(attempt->payload) ||
 		(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		return false;
 	if (hides_no_reasoning(attempt))
@@ -278,13 +278,23 @@ bool attempt_shows_output(const struct attempt *attempt)
 	return attempt->usage.reasoning_tokens || attempt->usage.adds_up || shows_thoughts(attempt);
 }
 
-/* An error in the provider's own words, as a status or inside a 2xx response. */
+/* A server that gives up within a second of a request has not worked on it. */
+static bool had_time_to_work(const struct attempt *attempt, uint64_t until_ns)
+{
+	return attempt->http.sent_ns && until_ns > attempt->http.sent_ns + NS_PER_S;
+}
+
+/*
+ * An error in the provider's own words, as a status or inside a 2xx response. A late status for a timeout is none:
+ * whoever sent it has only stopped waiting for the model, as the gateway does at its own timeouts.
+ */
 static bool provider_told_error(const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
 
 	if (attempt->http.head_received_ns && attempt->head.status / 100 != 2)
-		return true;
+		return failure_kind_of_status(attempt->head.status) != FAILURE_STATUS_TIMEOUT ||
+		       !had_time_to_work(attempt, attempt->http.head_received_ns);
 	if (attempt->state != ATTEMPT_FAILED)
 		return false;
 	return attempt->notes.error_body || kind == FAILURE_STREAM_ERROR ||
@@ -304,7 +314,7 @@ void attempt_note_closed(struct attempt *attempt)
 	if ((attempt->failure.kind == FAILURE_SEND || attempt->failure.kind == FAILURE_PROTOCOL) && http->sent_ns)
 		attempt->notes.closed_at_work =
 			http->bytes_in ||
-			(!http->may_be_stale && request_now_ns(attempt->request) > http->sent_ns + NS_PER_S);
+			(!http->may_be_stale && had_time_to_work(attempt, request_now_ns(attempt->request)));
 }
 
 bool attempt_may_be_billed(const struct attempt *attempt)

@@ -47,9 +47,9 @@ uint64_t attempt_written_tokens(const struct attempt *attempt);
 void attempt_note_content(struct attempt *attempt, enum chat_event_kind kind); /* a stream's turns to another kind */
 
 /*
- * Whether a stream's bytes and counts bound what the provider has written so far. They do not before its first content,
- * nor while reasoning that the provider hides or summarises may be running or is uncounted. That depends on the call,
- * and not only on its model.
+ * Whether an answer's bytes and counts bound what the provider has written so far. They do not before its first
+ * content, nor while reasoning that the provider hides or summarises may be running or is uncounted. That depends on
+ * the call, and not only on its model.
  */
 bool attempt_shows_output(const struct attempt *attempt);
 

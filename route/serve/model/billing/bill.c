@@ -6,6 +6,7 @@
 #include "route/serve/attempt/upstream_model.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/model/billing/service_tier.h"
+#include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
 
 const struct allowance *bill_allowance(const struct model_call *call, const struct model_settings *model)
@@ -112,16 +113,18 @@ void bill_charge(struct model_call *call, struct attempt *attempt)
 	attempt_count_usage(attempt);
 	bill_price(call, attempt);
 	call->bill.charged = attempt;
-	if (attempt->usage.estimated && attempt->usage.cost != USAGE_COST_REPORTED)
+	if (attempt->usage.estimated && attempt->usage.cost != USAGE_COST_REPORTED) {
 		bill_mark_incomplete(call, attempt);
+		unaccounted_keep(call, attempt);
+	}
 	if ((way_pack(attempt->usage.way) || attempt->usage.cache_write_12h_tokens) && attempt->candidate->most_nusd)
 		service_tier_note_served(call, attempt);
 }
 
 /* Returns the tokens that have come since the last attempt was kept. */
-static struct usage own_usage(const struct model_call *call)
+static struct usage own_usage(const struct model_call *call, const struct usage *all)
 {
-	const struct usage *all = &call->base.charge.usage, *earlier = &call->bill.earlier.usage;
+	const struct usage *earlier = &call->bill.earlier.usage;
 
 #define OWN(kind) .kind = all->kind - earlier->kind
 	return (struct usage){OWN(prompt_tokens), OWN(completion_tokens), OWN(cached_tokens), OWN(cache_write_tokens),
@@ -136,20 +139,19 @@ struct series_figures *bill_count_usage(const struct model_call *call, const str
 		provider_telemetry_name(candidate->provider), call->payload.api};
 	struct series_figures *figures =
 		model_series_find(worker->services->telemetry->series, worker->shard->index, &key);
-	const struct usage usage = own_usage(call);
+	const struct usage usage = own_usage(call, &call->base.charge.usage);
 
 	series_count_usage(figures, &usage, call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd);
 	return figures;
 }
 
-/* Adds the attempt to the receipt's earlier charges. Without room for that, it counts for the last attempt there. */
-static void list_charge(struct model_call *call, const struct attempt *attempt)
+/* Without room in the list, the attempt's charge counts for the last attempt there. */
+void bill_list_charge(const struct model_call *call, const struct attempt *attempt, const struct limit_request *key,
+	const struct charge *all, struct slice *list)
 {
-	const struct charge *all = &call->base.charge, *earlier = &call->bill.earlier;
-	const struct limit_request *key = &call->base.limits.key;
+	const struct charge *earlier = &call->bill.earlier;
 	const struct candidate *candidate = attempt->candidate;
-	const struct usage usage = own_usage(call);
-	struct slice *list = &call->base.receipt.earlier_charges;
+	const struct usage usage = own_usage(call, &all->usage);
 	uint64_t accounts[LIMIT_BUDGETS_MAX];
 	const struct receipt_charge charge = {.provider = slice_of_string(candidate->provider->name),
 		.model = slice_of_string(candidate->model->id),
@@ -184,7 +186,8 @@ static void list_charge(struct model_call *call, const struct attempt *attempt)
 void bill_keep_charge(struct model_call *call)
 {
 	if (call->bill.charged) {
-		list_charge(call, call->bill.charged);
+		bill_list_charge(call, call->bill.charged, &call->base.limits.key, &call->base.charge,
+			&call->base.receipt.earlier_charges);
 		if (call->request->worker->services->telemetry)
 			bill_count_usage(call, call->bill.charged);
 	}

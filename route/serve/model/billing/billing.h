@@ -19,6 +19,8 @@ const struct allowance *bill_allowance(
 void bill_charge(struct model_call *call, struct attempt *attempt);                /* replaces the previous charge */
 void bill_mark_incomplete(struct model_call *call, const struct attempt *attempt); /* it may be billed otherwise */
 void bill_keep_charge(struct model_call *call); /* as its attempt's own: later charges add to it */
+void bill_list_charge(const struct model_call *call, const struct attempt *attempt, const struct limit_request *key,
+	const struct charge *all, struct slice *list); /* adds what `all` has gained to a receipt's earlier charges */
 struct series_figures *bill_count_usage(const struct model_call *call, const struct attempt *attempt); /* since then */
 void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt); /* for a replay */
 

@@ -89,10 +89,15 @@ static bool bound_is_in_the_way(const struct model_call *call, const struct budg
 	       reservation_half_nusd(call, first, tokens, output_tokens) > room->left_nusd;
 }
 
-/* A query delays the call, so it is made only for a bound that is in the way, and only if a count can change that. */
+/*
+ * A query delays the call, so it is made only for a bound that is in the way, and only if a count can change that. An
+ * exact limit would also keep the bound of a prompt that is cut, which is worst where it alone has a long prompt's
+ * rates.
+ */
 bool prompt_count_needs_query(const struct model_call *call)
 {
 	const struct candidate *first = &call->plan.candidates[0];
+	const uint64_t long_tokens = deployment_price(first->model, first->deployment)->above_tokens;
 	uint64_t tokens, likely_tokens, least_tokens = call->budget.output_tokens;
 	int64_t most_nusd = per_request_nusd(call, first), gain_nusd;
 	struct budget_room room;
@@ -114,7 +119,9 @@ bool prompt_count_needs_query(const struct model_call *call)
 		return true;
 	likely_tokens = estimate_prompt_tokens(call, first, tokens);
 	gain_nusd = price_most_nusd(call, first, tokens, 0) - price_most_nusd(call, first, likely_tokens, 0);
-	return gain_nusd > MIN(room.idle_nusd, most_nusd) / AMPLE_PROMPTS && bound_is_in_the_way(call, &room, tokens);
+	return gain_nusd > MIN(room.idle_nusd, most_nusd) / AMPLE_PROMPTS &&
+	       (bound_is_in_the_way(call, &room, tokens) ||
+		       (!call->budget.estimates && likely_tokens <= long_tokens && tokens > long_tokens));
 }
 
 static bool any_limit_skips_cached(const struct model_call *call)

@@ -24,11 +24,13 @@ static bool costs_by_time(const struct model_call *call, const struct attempt *a
 	return attempt_stops_when_cut(attempt) && !call->background && !call->body.side.growing;
 }
 
-/* Whether the provider itself has failed the stream, and so writes no more, whatever it does after a hang-up. */
+/* Whether the provider itself has finished or failed its text, and so writes no more, whatever it does after a hang-up.
+ */
 static bool was_ended_by_provider(const struct attempt *attempt)
 {
-	return attempt->state == ATTEMPT_FAILED && attempt->payload->stream && payload_wants_text(attempt->payload) &&
-	       !attempt->failure.too_large &&
+	if (attempt->state != ATTEMPT_FAILED) /* A summary is written just before its attempt counts as served. */
+		return attempt->payload->stream ? attempt->state == ATTEMPT_SERVED : attempt->committed;
+	return attempt->payload->stream && !attempt->failure.too_large &&
 	       (attempt->failure.kind == FAILURE_BROKEN_STREAM || attempt->failure.kind == FAILURE_STREAM_ERROR);
 }
 
@@ -48,15 +50,16 @@ static int64_t most_within_nusd(const struct model_call *call, const struct cand
 }
 
 /*
- * Returns the most that a stream has cost beyond `charged_nusd`. A token has at least one byte. A stream that shows its
- * output may still hold a tool call back until that is whole, so its last silence counts.
+ * Returns the most that an answer has cost beyond `charged_nusd`. A token has at least one byte. A stream that shows
+ * its output may still hold a tool call back until that is whole, so its last silence counts.
  */
 static int64_t beyond_charge_nusd(const struct model_call *call, const struct attempt *attempt, int64_t charged_nusd)
 {
 	const struct candidate *candidate = attempt->candidate;
 	const struct usage *usage = &attempt->usage;
 	const bool is_counted = attempt->notes.prompt_counted;
-	uint64_t since_ns = attempt_shows_output(attempt) ? call->stream.last_content_ns : attempt->started_ns;
+	uint64_t since_ns = attempt_shows_output(attempt) ? MAX(call->stream.last_content_ns, attempt->committed_ns)
+							  : attempt->started_ns;
 	uint64_t tokens =
 		tokens_within(call, candidate, (request_now_ns(call->request) - since_ns) / NS_PER_MS + STOPPING_MS) +
 		usage->reasoning_tokens + MAX(attempt->output_bytes, usage->completion_tokens);
@@ -76,11 +79,10 @@ void unaccounted_keep(struct model_call *call, const struct attempt *attempt)
 	struct charge *charge = &call->base.charge;
 	int64_t nusd = call->base.limits.key.ask.nusd - (charge->cost.total_nusd - earlier->cost.total_nusd);
 
-	if (call->budget.estimates || !candidate->most_nusd || !attempt->usage.estimated ||
-		attempt->usage.cost == USAGE_COST_REPORTED || hourly_applies(candidate->provider, candidate->model))
+	if (call->budget.estimates || !candidate->most_nusd || hourly_applies(candidate->provider, candidate->model))
 		return;
-	if ((costs_by_time(call, attempt) || was_ended_by_provider(attempt)) && !call->body.side.growing &&
-		!attempt->long_answer)
+	if ((costs_by_time(call, attempt) || was_ended_by_provider(attempt)) && payload_wants_text(attempt->payload) &&
+		!call->body.side.growing && !attempt->long_answer)
 		nusd = MIN(nusd, beyond_charge_nusd(call, attempt, charge->cost.total_nusd - earlier->cost.total_nusd));
 	charge->unaccounted_nusd = earlier->unaccounted_nusd + MAX(nusd, 0);
 }

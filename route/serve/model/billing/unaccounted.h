@@ -1,7 +1,7 @@
 /*
  * What an exact limit keeps of a reservation as unaccounted money, where the provider's count never came. Most
- * providers stop a stream when its connection ends, so it can have cost only what there was time to write. Any other
- * request can have cost its whole reservation.
+ * providers stop a stream when its connection ends, so it can have cost only what there was time to write, like an
+ * answer that has ended. Any other request can have cost its whole reservation.
  */
 #ifndef ROUTE_SERVE_MODEL_BILLING_UNACCOUNTED_H
 #define ROUTE_SERVE_MODEL_BILLING_UNACCOUNTED_H

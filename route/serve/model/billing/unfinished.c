@@ -1,5 +1,6 @@
 #include "route/serve/model/billing/unfinished.h"
 
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/estimate.h"
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/billing/billing.h"
@@ -72,7 +73,6 @@ void unfinished_charge(struct model_call *call, struct attempt *attempt)
 		prompt_guess_usage(call, attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt, &call->base.charge.cost, &call->base.receipt.items);
-	unaccounted_keep(call, attempt);
 }
 
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
@@ -126,11 +126,8 @@ static void charge_so_far(
 	if (call->body.turn)
 		prompt_guess_usage_so_far(call, attempt);
 	attempt_count_usage(attempt);
-	if (call->base.receipt.items.kept_count)
-		receipt->items = call->base.receipt.items;
 	cost_items_take_back(&receipt->items);
 	bill_sum(call, attempt, bill_cost(call, attempt, &receipt->items), charge, &receipt->items);
-	cap_estimate(call, attempt, &charge->cost, &receipt->items);
 	if (receipt->items.count)
 		receipt->service_tier = price_tier_name(cost_own_price(attempt), attempt->usage.way.tier);
 	attempt->usage = usage;
@@ -143,17 +140,30 @@ static bool has_ended(const struct attempt *attempt)
 	return attempt->state == ATTEMPT_FAILED || attempt->state == ATTEMPT_CANCELLED;
 }
 
+/* During a hedge, the other attempt counts as an earlier one that is booked, for this receipt alone. */
 static void keep_interim(struct model_call *call, struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	struct receipt receipt;
+	struct attempt *other = attempt == call->attempts.latest ? call->attempts.rival : call->attempts.latest;
+	const struct charge earlier = call->bill.earlier;
 	struct charge charge = call->base.charge;
+	struct receipt receipt;
 
 	call_begin_interim(&call->base, &receipt);
-	if (has_ended(attempt))
+	if (call->base.receipt.items.kept_count || has_ended(attempt))
 		receipt.items = call->base.receipt.items;
-	else
+	if (other && attempt_is_running(other) && attempt_may_be_billed(other) && !has_ended(attempt)) {
+		charge_so_far(call, other, &charge, &receipt);
+		bill_list_charge(call, other,
+			call->bill.rival ? &call->bill.rival->held.request : &call->base.limits.key, &charge,
+			&receipt.earlier_charges);
+		cost_items_keep(&receipt.items);
+		call->bill.earlier = charge;
+	}
+	if (!has_ended(attempt)) {
 		charge_so_far(call, attempt, &charge, &receipt);
+		cap_estimate(call, attempt, &charge.cost, &receipt.items);
+	}
 	receipt.stream = call->payload.stream;
 	receipt.requested_model = call->model_name;
 	receipt.provider = slice_of_string(candidate->provider->name);
@@ -165,6 +175,7 @@ static void keep_interim(struct model_call *call, struct attempt *attempt)
 	receipt.paid_by_caller = call_is_paid_by_caller(call);
 	receipt.list_nusd = charge.list_nusd;
 	call_keep_interim(&call->base, &receipt, &charge);
+	call->bill.earlier = earlier;
 }
 
 /* The pauses grow by a sixteenth of the attempt's time, so a long call costs few more writes than a short one. */

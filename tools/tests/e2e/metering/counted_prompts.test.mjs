@@ -23,6 +23,7 @@ models:
   - ${model("wordy", "local", "wordy")}
   - ${model("windowless", "local", "windowless", "")}
   - ${model("rationed", "rationed", "plain")}
+  - { id: tiered, provider: openai, upstream_model: gpt-4.1, price: { input: 1, output: 1, above: { tokens: 200000, input: 2 } } }
 workspaces:
   - { id: default, tag_budgets: [{ tag: "job=strict", budget: { daily_usd: 9 } }, { tag: "job=open", budget: { daily_usd: 9, unbounded_reserve_usd: 2 } }] }
 `;
@@ -261,6 +262,19 @@ const tests = {
         status,
       );
       assert.equal(queries(world), 0);
+    }
+  },
+
+  async "a prompt is counted if only its bytes reach the rates for long prompts, since a cut would keep that bound"(
+    world,
+  ) {
+    for (const [kB, count] of [
+      [150, 0],
+      [250, 1],
+    ]) {
+      const account = await budgeted(world, 10),
+        body = { model: "tiered", max_output_tokens: 16, input: [user(plain(kB))] };
+      assert.deepEqual([(await account.ask("/v1/responses", body)).status, queries(world)], [200, count]);
     }
   },
 

@@ -177,6 +177,32 @@ const hedges = {
   },
 };
 
+const crashes = {
+  async "a crash during a hedge books both attempts, each in its own budgets"(world) {
+    await begin(world, BUDGETS);
+    for (let i = 0; i < 40; i++) await ask(world, "large");
+    world.fault = () => "slow";
+    const before = { ...world.bills },
+      cut = ask(world, "large").catch(() => {});
+    await eventually(() => world.bills.south > before.south, "the hedge");
+    await Promise.all([world.last.kill(), cut]);
+    await world.last.start();
+    const [{ request_id: id }] = (await get(world, `/receipts?key=${world.caller.id}&status=500`)).data,
+      { cost } = await receiptOf(world.last, id);
+    assert.deepEqual(
+      cost.attempts.map(({ provider, total_usd: usd }) => [
+        provider,
+        Math.round((10 * usd) / (world.bills[provider] - before[provider])),
+      ]),
+      [
+        ["north", 10],
+        ["south", 10],
+      ],
+    );
+    await assertBudgets(world, dueOf(world.bills));
+  },
+};
+
 const CALLS = 48;
 
 async function awaitHistory({ house, last }, receipts) {
@@ -266,7 +292,7 @@ const suite = (name, options, tests) => ({
 export const suites = [
   suite("one node", { nodes: 1, reservations: "estimate" }, fallbacks),
   suite("a cluster with exact limits", { nodes: 2, reservations: "worst_case" }, fallbacks),
-  suite("hedges at one node", { nodes: 1, reservations: "worst_case", hedges: true }, hedges),
+  suite("hedges at one node", { nodes: 1, reservations: "worst_case", hedges: true }, { ...hedges, ...crashes }),
   suite("hedges in a cluster", { nodes: 2, reservations: "estimate", hedges: true }, hedges),
   suite("a day of outages", { nodes: 2, reservations: "estimate" }, day),
   suite("that day in ClickHouse", { nodes: 1, reservations: "estimate", history: true }, day),

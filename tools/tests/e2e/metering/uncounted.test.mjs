@@ -33,6 +33,7 @@ models:
   - { id: hasty, provider: hasty, ${GPT} }
   - { id: hedged, provider: openai, fallback: [free], ${GPT} }
   - { id: free, provider: spare, upstream_model: gpt-5.5, price: { input: 0, output: 0 } }
+  - { id: plain, provider: openai, upstream_model: gpt-4.1, price: { input: 5, output: 30 } }
   - { id: resold, provider: hasty, hosted: true, ${GPT} }
   - { id: claude, provider: anthropic, upstream_model: claude-opus-5-5, price: { input: 5, output: 25 } }
 `;
@@ -124,6 +125,15 @@ const causes = {
     bill(account, turn, turn.output);
   },
 
+  async "a proxy's 504"(world, account, below) {
+    const turn = drawTurn(below, 2),
+      { response, ended } = await begin(world, account, await prepare(world, account, turn, "gpt", false));
+    await world.pass(turn.cutS);
+    response.writeHead(504).end("Gateway Timeout");
+    assert.equal(await ended, 504);
+    bill(account, turn, turn.output);
+  },
+
   async "a broken stream"(world, account, below) {
     const turn = drawTurn(below, 1),
       { response, ended } = await begin(world, account, await prepare(world, account, turn, "gpt", true));
@@ -206,6 +216,11 @@ const hedges = {
 
 // ---- short prompts, whose output is all of the bill ----
 
+const late =
+  (status, body, seconds = 4) =>
+  (world, response) =>
+    world.pass(seconds).then(() => response.writeHead(status, { "content-type": "application/json" }).end(body));
+
 // Each ends a call. The provider bills all that the call allows, or `tokens` of a stream.
 const cuts = {
   "a timeout": { model: "hasty", end: (world) => world.pass(TIMEOUT_S) },
@@ -218,6 +233,18 @@ const cuts = {
       response.writeHead(200, EVENTS).write(chunk({ role: "assistant", content: "" }));
       await world.pass(4);
       response.destroy();
+    },
+  },
+  "a proxy's 504": { model: "gpt", end: late(504, "Gateway Timeout") },
+  "a proxy's 524": { model: "gpt", stream: true, tokens: 4 * 900, end: late(524, "A timeout occurred") },
+  "an answer without usage": { model: "gpt", end: late(200, JSON.stringify(chatAnswer()), 11) },
+  "a stream without usage": {
+    model: "gpt",
+    stream: true,
+    tokens: 4 * 900,
+    async end(world, response) {
+      await world.pass(4);
+      response.writeHead(200, EVENTS).end(`${text(1)}${chunk({}, "stop")}data: [DONE]\n\n`);
     },
   },
   "a crash": { model: "gpt", end: (world) => world.pass(4).then(() => world.crash()) },
@@ -250,6 +277,20 @@ const exact = {
         const told = tell(`${cause} under ${JSON.stringify(more)}: billed ${account.billUsd.toFixed(2)} USD`);
         assert.ok(account.billUsd > 0.7 && account.billUsd <= 1, told);
       }
+  },
+
+  async "an answer without usage blocks only what its model can have hidden"(world) {
+    for (const [model, leastTokens, mostTokens] of [
+      ["gpt", 4000, 30000],
+      ["plain", 0, 2000],
+    ]) {
+      const account = await openAccount(world, 50),
+        { response, ended } = await begin(world, account, question(model));
+      await late(200, JSON.stringify(chatAnswer()))(world, response);
+      assert.equal(await ended, 200);
+      const { heldUsd } = await booksOf(world, account);
+      assert.ok(heldUsd > usdOf(0, 0, leastTokens) && heldUsd < usdOf(0, 0, mostTokens), `${model}: ${heldUsd}`);
+    }
   },
 
   async "a broken stream blocks only what there was time to write, and a release frees that"(world) {
@@ -289,11 +330,16 @@ const short = {
     }
   },
 
-  async "a connection that closes at once is free"(world) {
+  async "a connection that closes at once is free, and so are a 504 at once and a late 500"(world) {
     const account = await openAccount(world, 50);
     await world.answer((_, response) => response.destroy());
     assert.equal((await world.ask(CHAT, question("gpt"), account.options)).status, 502);
-    account.calls++;
+    await world.answer(() => [504, {}]);
+    assert.equal((await world.ask(CHAT, question("gpt"), account.options)).status, 504);
+    account.calls += 2;
+    const { response, ended } = await begin(world, account, question("gpt"));
+    await late(500, "{}")(world, response);
+    await ended;
     assert.equal((await booksOf(world, account)).receiptsUsd, 0);
   },
 };
