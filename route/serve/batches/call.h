@@ -133,6 +133,7 @@ call_step_function check_creation_body; /* CALL_GUARD of OpenAI's creation; sets
 /* These need call->found, and the first its draft in call->record. Each returns CALL_NEXT, or else the way out. */
 enum call_step check_input_file(struct object_call *call, const struct model_settings *model /* or NULL */);
 enum call_step check_download(struct object_call *call);
+object_step check_models; /* whether the key may use all those of call->record */
 
 /* ---- create.c ---- */
 

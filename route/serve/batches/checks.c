@@ -146,13 +146,20 @@ static enum call_step check_credential(struct object_call *call, const struct mo
 	return CALL_NEXT;
 }
 
+enum call_step check_models(struct object_call *call)
+{
+	const struct model_index *index = call->base.request->snapshot->model_index;
+
+	for (unsigned i = 0; i < call->record.model_count; i++)
+		if (!may_use_model(call, model_index_find(index, call->record.models[i].id)))
+			return refuse_model(call, SLICE("This virtual key may not use the model of this file."));
+	return check_side_models(call);
+}
+
 enum call_step check_input_file(struct object_call *call, const struct model_settings *model)
 {
-	enum call_step next;
+	enum call_step next = check_models(call);
 
-	if (!may_use_model(call, model))
-		return refuse_model(call, SLICE("This virtual key may not use the model of this file."));
-	next = check_side_models(call);
 	if (next == CALL_NEXT)
 		next = check_guardrails(call);
 	return next == CALL_NEXT ? check_credential(call, model) : next;

@@ -8,6 +8,7 @@
  */
 #include "route/serve/batches/intake.h"
 
+#include "route/serve/call/changes.h"
 #include "route/serve/call/money_wait.h"
 
 #include <assert.h>
@@ -33,9 +34,9 @@ static const struct limit_subject *subject_of_model(struct object_call *call, un
 {
 	const struct model_settings *model =
 		model_index_find(call->base.request->snapshot->model_index, call->record.models[index].id);
-	const struct limit_subject *subject = call->base.limits.key.subject;
+	const struct limit_subject *subject = limits_subject(&call->base);
 
-	return model ? call_subject_for_model(&call->base, subject, model) : subject;
+	return model && subject ? call_subject_for_model(&call->base, subject, model) : subject;
 }
 
 /* ---- OpenAI's request, which names a file that was checked when it was uploaded ---- */
@@ -54,16 +55,11 @@ static enum call_step check_key(struct object_call *call)
 	next = check_input_file(call, model);
 	if (next != CALL_NEXT)
 		return next;
-	call->record.checks = (struct file_checks){0}; /* the job has no use for them */
 	if (subject->has_budget && draft->dearest_nusd < 0)
 		return object_refuse_file(
 			call, SLICE("This virtual key has a budget, and the file was uploaded without one. Upload "
 				    "it again with this key."));
-	if (file_price(call, model, subject->has_budget) != CALL_NEXT)
-		return CALL_FAIL;
-	if (subject->per_request_nusd >= 0 && draft->dearest_nusd > subject->per_request_nusd)
-		return limit_refuse_per_request(&call->base, draft->dearest_nusd);
-	return CALL_NEXT;
+	return file_price(call, model, subject->has_budget);
 }
 
 static enum call_step take_file(struct object_call *call)
@@ -249,6 +245,7 @@ static enum call_step hand_to_job(struct object_call *call)
 	assert(!call->pending);
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
 	booking_tag(&record->id, CONFIG(CLUSTER) && cluster ? cluster_self(cluster)->id : 0);
+	record->checks = (struct file_checks){0}; /* the job has no use for them */
 	record->owner = call->status.object.owner;
 	record->kind = call->kind;
 	record->workspace = slice_of_string(request->key->workspace);
@@ -322,6 +319,22 @@ static enum call_step ask_for_part(struct call *base)
 	return result == 0 ? CALL_WAIT : reserve_next(call);
 }
 
+/* After a change of settings, all models are checked and reserved anew. */
+static enum call_step ask_again(struct call *base)
+{
+	struct object_call *call = object_call_of(base);
+	enum call_step next;
+
+	if (!changes_are_due(base))
+		return ask_for_part(base);
+	create_release(call);
+	call->part_count = 0;
+	next = changes_take(base);
+	if (next == CALL_NEXT)
+		next = check_models(call);
+	return next == CALL_NEXT ? reserve_next(call) : next;
+}
+
 /* The upload of an inline batch may wake the call during its pause. */
 static enum call_step keep_pausing(struct object_call *)
 {
@@ -335,11 +348,14 @@ static enum call_step reserve_next(struct object_call *call)
 	if (part && part->limit.asked && !part->limit.answer.admitted) {
 		call->then = keep_pausing;
 		limit_refuse(&call->base, &part->limit);
-		return money_pause_or_refuse(&call->base, &part->limit, ask_for_part);
+		return money_pause_or_refuse(&call->base, &part->limit, ask_again);
 	}
 	if (call->part_count == call->record.model_count)
 		return hand_to_job(call);
-	return make_part(call) ? ask_for_part(&call->base) : object_fail_memory(call);
+	part = make_part(call);
+	if (part && part->subject.per_request_nusd >= 0 && call->record.dearest_nusd > part->subject.per_request_nusd)
+		return limit_refuse_per_request(&call->base, call->record.dearest_nusd);
+	return part ? ask_for_part(&call->base) : object_fail_memory(call);
 }
 
 enum call_step create_finish(struct object_call *call)

@@ -394,5 +394,5 @@ enum call_step lines_close(struct intake *intake)
 	record->upstream_model = slice_of_string(intake->line.option->deployment->upstream_model);
 	record->api = intake->line.api;
 	record->key_id = slice_of_string(call->base.request->key->id);
-	return is_file(intake) ? record_checks(intake) : CALL_NEXT;
+	return record_checks(intake);
 }

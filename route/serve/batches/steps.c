@@ -174,6 +174,12 @@ static bool may_wait_for_money(const struct call *base)
 	return base->request->status != STATUS_CLIENT_GONE;
 }
 
+/* Its lines are at the provider already. */
+static bool forget(struct call *)
+{
+	return false;
+}
+
 static void settle(struct call *base, struct limit_use *)
 {
 	create_release(object_call_of(base));
@@ -244,6 +250,7 @@ static void on_head(struct request *request)
 		.work = work,
 		.cancel = cancel,
 		.accept_head = accept_head,
+		.forget = forget,
 		.may_wait_for_money = may_wait_for_money,
 		.settle = settle,
 		.fill_receipt = fill_receipt};

@@ -1,6 +1,7 @@
 /* The driver: the only code that moves a call from one step to another. */
 #include "route/serve/call/shared.h"
 
+#include "route/serve/call/changes.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/call/revocation.h"
 
@@ -137,6 +138,8 @@ void call_fini(struct call *call)
 	body_uncount(call);
 	if (call->counts_as_socket)
 		call_uncount_socket(call);
+	for (const struct earlier_settings *earlier = call->earlier_settings; earlier; earlier = earlier->next)
+		shard_snapshot_give(earlier->snapshot);
 	request_set_handler(call->request, HANDLER_NONE, NULL);
 }
 

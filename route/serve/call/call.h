@@ -30,7 +30,7 @@ struct call_kind {
 	bool (*can_be_cut)(const struct call *call);
 	/* Stops what runs upstream. If the outcome is OUTCOME_ABANDONED, it charges what was used. */
 	void (*cancel)(struct call *call);
-	/* The key is accepted, and the body has not been read. Returns CALL_NEXT or CALL_REFUSE. */
+	/* The key is accepted, and the body has not been read, or is forgotten. Returns CALL_NEXT or CALL_REFUSE. */
 	call_step_function *accept_head;
 	/* True: the open call goes on although its client has left. */
 	bool (*outlives_client)(struct call *call);
@@ -47,6 +47,8 @@ struct call_kind {
 	uint64_t (*tokens)(const struct call *call, const struct limit_request *limit);
 	/* The budgets had no room for the first `count` prices, and reserved the next one. Required with several. */
 	void (*skip_prices)(struct call *call, unsigned count);
+	/* Forgets what the steps from CALL_USER on have read, for changes.h. False: it cannot be read again. */
+	bool (*forget)(struct call *call);
 	/* False ends or rules out a pause for money (money_wait.h). NULL: true. */
 	bool (*may_wait_for_money)(const struct call *call);
 	/* Completes `use` before the shared limits are settled, and settles the kind's own. May be repeated. */
@@ -154,8 +156,9 @@ struct call {
 	struct idempotency *idempotency;
 	struct call_user *user;
 	struct call_guard *guard;
-	struct call_run *run; /* only under a key that bounds its runs; receipt.run has the name */
-	struct charge charge; /* set by the kind; the receipt and the limits book it */
+	struct earlier_settings *earlier_settings; /* changes.h */
+	struct call_run *run;                      /* only under a key that bounds its runs; receipt.run has the name */
+	struct charge charge;                      /* set by the kind; the receipt and the limits book it */
 	struct call_booked booked;
 	int64_t rival_nusd; /* what its run holds for the other attempt of a hedge */
 	struct call_interim interim;

@@ -1,21 +1,27 @@
 /*
- * A request keeps the settings that it began with. A model call that has waited takes the present ones, unless a check
- * that it cannot repeat has changed. Any other call that has waited is not sent if a change could refuse it.
+ * A request keeps the settings that it began with, unless it waits. It then takes the present ones at its turn. If they
+ * have changed for its caller, it is admitted again from the start, as a new call would be.
  */
 #ifndef ROUTE_SERVE_CALL_CHANGES_H
 #define ROUTE_SERVE_CALL_CHANGES_H
 
 #include "route/serve/call/call.h"
 
-/* Whether the restrictions of the call's key, team, workspace, person or endpoint have changed since it began. */
-bool changes_restrict(const struct call *call);
-/* The same for its lists of models and providers, where a call has no candidates to check against them. */
-bool changes_alter_lists(const struct call *call);
+/* Settings that a call had before it waited, and into which it may still point. */
+struct earlier_settings {
+	struct earlier_settings *next;
+	struct shard_snapshot *snapshot; /* a reference */
+};
+
+static inline bool changes_are_due(const struct call *call)
+{
+	return call->request->shard_snapshot != call->request->worker->snapshot;
+}
 
 /*
- * Moves the call to the present settings, or returns CALL_REFUSE. The caller then owns the reference to the earlier
- * ones, which it keeps until the call ends. The call must hold nothing of its limits.
+ * Moves the call to the present settings. Returns CALL_USER if it has to start again there, CALL_REFUSE, or CALL_NEXT
+ * if what it has read still holds. The call must hold no money.
  */
-enum call_step changes_take(struct call *call, struct shard_snapshot **earlier);
+enum call_step changes_take(struct call *call);
 
 #endif

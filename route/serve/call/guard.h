@@ -15,6 +15,7 @@ typedef struct slice guard_walk(struct call *call, struct guard_editor *editor);
 
 struct call_guard {
 	struct guard guard;
+	struct shard_snapshot *snapshot; /* which has its policy and its hooks; the call keeps it */
 	/* The kind's. */
 	struct slice content; /* what is being checked, padded */
 	guard_walk *walk;

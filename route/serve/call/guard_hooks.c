@@ -63,7 +63,7 @@ static void list_questions(struct call *call)
 	if (turn->settings->kind == HOOK_TOLLGATE)
 		turn->check.facts = write_facts(call);
 	if (turn->settings->url)
-		turn->backend = backend_of_hook(call->request->snapshot, turn->settings);
+		turn->backend = backend_of_hook(call->guard->snapshot->shared, turn->settings);
 	hook_check_begin(&turn->check);
 	if (turn->settings->kind == HOOK_TOLLGATE && turn->check.questions)
 		hook_turn_write(turn, turn->check.questions, &turn->whole);
@@ -118,7 +118,7 @@ static enum call_step send_unless_in_vain(struct call *call)
 static enum call_step begin_turn(struct call *call)
 {
 	struct hook_turn *turn = call->guard->hook;
-	const bool reads_files = backend_of_hook_reads_files(call->request->snapshot, turn->settings);
+	const bool reads_files = backend_of_hook_reads_files(call->guard->snapshot->shared, turn->settings);
 
 	if (turn->settings->kind != HOOK_TOLLGATE)
 		turn->check.memory = name_memory(call, turn->settings);
@@ -228,8 +228,7 @@ static void fail(struct call *call)
 	const struct hook_turn *turn = call->guard->hook;
 	const struct hook_settings *hook = turn->settings;
 	const struct request *request = call->request;
-	const char *host =
-		hook->url ? hook->address.host : request->settings->providers[hook->service.provider_index].host;
+	const char *host = hook->url ? hook->address.host : hook_turn_provider(turn)->host;
 	struct api_error error = api_error_overloaded(
 		SLICE("guardrail_unavailable"), SLICE("A guardrail's check could not be made. Try again in a moment."));
 

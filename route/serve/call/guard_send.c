@@ -47,8 +47,7 @@ void hook_turn_write(struct hook_turn *turn, struct hook_question *question, str
 	const struct hook_settings *hook = turn->settings;
 	const struct request *request = turn->call->request;
 	const struct slice base =
-		slice_of_string(hook->url ? hook->address.path
-					  : request->settings->providers[hook->service.provider_index].path_prefix);
+		slice_of_string(hook->url ? hook->address.path : hook_turn_provider(turn)->path_prefix);
 	struct guard *guard = &turn->call->guard->guard;
 	struct text *lines = &message->lines;
 
@@ -200,7 +199,7 @@ static void on_failed(struct upstream_call *upstream, const struct upstream_fail
 static struct upstream_request provider_request(const struct hook_turn *turn, size_t body_bytes)
 {
 	const struct hook_service *service = &turn->settings->service;
-	const struct provider_settings *provider = &turn->call->request->settings->providers[service->provider_index];
+	const struct provider_settings *provider = hook_turn_provider(turn);
 
 	return (struct upstream_request){.provider = provider,
 		.credential = provider->credential_count ? &provider->credentials[service->credential_index] : NULL,
@@ -244,7 +243,7 @@ static void send_question(struct timer *pause)
 	turn->report.characters += lane->pause_ns ? 0 : lane->question->characters;
 	upstream_start(&lane->upstream,
 		&(struct upstream_options){.handler = &handler,
-			.snapshot = request->shard_snapshot,
+			.snapshot = turn->call->guard->snapshot,
 			.arena = &request->arena,
 			.backend = hook->url ? &turn->backend : NULL,
 			.provider = provider,

@@ -70,6 +70,7 @@ enum call_step guard_start(struct call *call, guard_walk *walk, call_step_functi
 	call->guard = arena_zalloc(&request->arena, sizeof(*call->guard));
 	if (!call->guard || !call->shard->guard_tools)
 		return call_refuse_memory(call);
+	call->guard->snapshot = request->shard_snapshot;
 	call->guard->walk = walk;
 	call->guard->endpoint = call->endpoint ? call->endpoint->name : SLICE_NONE;
 	guard = &call->guard->guard;

@@ -39,4 +39,9 @@ void hook_turn_write(struct hook_turn *turn, struct hook_question *question, str
 bool hook_turn_send(struct hook_turn *turn);
 void hook_turn_cancel(struct hook_turn *turn); /* of one that is sending; the caller gets its hold of the request */
 
+static inline const struct provider_settings *hook_turn_provider(const struct hook_turn *turn)
+{
+	return &turn->call->guard->snapshot->shared->settings->providers[turn->settings->service.provider_index];
+}
+
 #endif

@@ -82,7 +82,7 @@ enum call_step step_claim(struct call *call)
 {
 	struct request *request = call->request;
 
-	if (!idempotency_key(call).data)
+	if (!idempotency_key(call).data || call->idempotency) /* A call that starts again keeps its claim. */
 		return CALL_NEXT;
 	call->idempotency = arena_zalloc(&request->arena, sizeof(*call->idempotency));
 	if (!call->idempotency)

@@ -67,8 +67,7 @@ static bool fits_when_idle(const struct call *call, const struct limit_request *
 
 static bool is_still_wanted(const struct call *call)
 {
-	return (!call->kind->may_wait_for_money || call->kind->may_wait_for_money(call)) && !changes_restrict(call) &&
-	       !changes_alter_lists(call);
+	return !call->kind->may_wait_for_money || call->kind->may_wait_for_money(call);
 }
 
 static bool may_pause(const struct call *call)
@@ -78,6 +77,38 @@ static bool may_pause(const struct call *call)
 	if (call->limits.pause && request_now_ns(request) >= call->limits.pause->until_ns)
 		return false;
 	return !atomic_load(&request->worker->services->draining) && is_still_wanted(call);
+}
+
+static void on_undone(struct limit_request *limit)
+{
+	request_release(container_of(limit, struct rare_limit, request)->call->request);
+}
+
+/* Nothing waits for the reply: the owner shard reads this before the call's next question. */
+static void undo(struct call *call, struct limit_request *limit, struct quota_claim *claim)
+{
+	limit->settled = on_undone;
+	if (limit->admitted)
+		limits_settle_one(call, limit, claim, &(struct limit_use){.undone = true});
+}
+
+/* Gives back all that the call was granted before its key's money, and asks for it again under the present settings. */
+static enum call_step admit_anew(struct call *call)
+{
+	struct call_limits *limits = &call->limits;
+	enum call_step next;
+
+	if (call->run)
+		call_run_settle(call);
+	if (limits->address)
+		undo(call, limits->address, nullptr);
+	if (limits->uncached)
+		undo(call, &limits->uncached->rare.request, limits->uncached->claim);
+	call->run = nullptr;
+	limits->address = nullptr;
+	limits->uncached = nullptr;
+	next = changes_take(call);
+	return next == CALL_NEXT ? CALL_PRICE : next;
 }
 
 /* A batch and a realtime response cannot be cut, so they learn here that their key has ended. */
@@ -90,7 +121,7 @@ static enum call_step step_after_pause(struct call *call)
 	if (!is_still_wanted(call))
 		return refuse(call, pause->limit);
 	call->error = (struct api_error){0};
-	return pause->ask_again(call);
+	return call->step == CALL_LIMIT_KEY && changes_are_due(call) ? admit_anew(call) : pause->ask_again(call);
 }
 
 static void end_pause(struct timer *timer)

@@ -27,6 +27,7 @@ bool money_is_refused_for_now(const struct call *call); /* only reservations are
 /*
  * For a step to return once `limit`, or the call's run, has refused the call and call->error says why. Returns
  * CALL_REFUSE, or CALL_WAIT if ask_again() follows in the same step. The call keeps what it has been granted.
+ * After a change of settings, a call in CALL_LIMIT_KEY goes back to CALL_USER or CALL_PRICE instead.
  */
 enum call_step money_pause_or_refuse(
 	struct call *call, const struct limit_request *limit, call_step_function *ask_again);

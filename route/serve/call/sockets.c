@@ -23,6 +23,8 @@ enum call_step call_count_socket(struct call *call)
 	const struct share_owner owner = share_owner_of(key->workspace, key->team, key->id);
 	uint64_t counts[SHARE_LEVELS];
 
+	if (call->counts_as_socket) /* It is admitted again, and keeps its place. */
+		return CALL_NEXT;
 	share_tally_read(&call->shard->sockets, &owner, counts);
 	if (!has_room(call->request, counts)) {
 		struct api_error error = api_error_of(429, SLICE("too_many_websockets"),
@@ -44,4 +46,5 @@ void call_uncount_socket(struct call *call)
 	const struct share_owner owner = share_owner_of(key->workspace, key->team, key->id);
 
 	share_tally_give(&call->shard->sockets, &owner);
+	call->counts_as_socket = false;
 }

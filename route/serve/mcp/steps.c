@@ -50,7 +50,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_PLAN] = {step_mcp_plan, resume, TO(REFUSE) | TO(FAIL) | TO(ANSWER) | TO(ABANDON)},
 	[CALL_PRICE] = {step_mcp_price, NULL, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
-	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
+	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE) | TO(USER) | TO(PRICE)},
 	[CALL_AWAIT] = {step_mcp_forward, resume, TO(REFUSE) | TO(FAIL) | TO(ANSWER)},
 	[CALL_SETTLE] = {step_mcp_settle, NULL, 0},
 	[CALL_GUARD_ANSWER] = {step_mcp_guard_answer, step_guard_resume, TO(FAIL)},
@@ -98,6 +98,15 @@ static bool outlives_client(struct call *base)
 	return call->is_detached || (mcp_client_is_legacy(call) && call->upstream.is_running && mcp_detach(call));
 }
 
+static bool forget(struct call *base)
+{
+	struct mcp_call *call = mcp_call_of(base);
+
+	mcp_unlist_call(call);
+	memset(&call->is_read, 0, offsetof(struct mcp_call, link) - offsetof(struct mcp_call, is_read));
+	return true;
+}
+
 static bool offload(struct call *base)
 {
 	if (base->request->gone || !request_open_parser(base->request))
@@ -126,6 +135,7 @@ static const struct call_kind kind = {.steps = steps,
 	.accept_head = mcp_accept_head,
 	.outlives_client = outlives_client,
 	.offload = offload,
+	.forget = forget,
 	.fill_receipt = fill_receipt,
 	.end_with_error = mcp_end_with_error};
 

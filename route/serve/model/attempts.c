@@ -395,6 +395,8 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	call->attempts.count++;
 	if (repeat_is_due(call))
 		repeat_note_launch(call, candidate);
+	if (call->base.guard)
+		guard_forget_original(call);
 	unfinished_note_start(call, attempt);
 	if (attempt_start(attempt)) {
 		if (call->payload.stream)

@@ -100,7 +100,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_EXPAND_REFERENCES] = {step_expand_references, step_references_expanded, TO(REFUSE) | TO(READ)},
 
 	/* Guardrails. The payload is whole, and the steps below see only what may leave, or refuse it. */
-	[CALL_GUARD] = {guard_once_listed, step_guard_woken, TO(REFUSE) | TO(RECEIVE) | TO(PLAN)},
+	[CALL_GUARD] = {guard_once_listed, step_guard_woken, TO(REFUSE) | TO(RECEIVE) | TO(USER) | TO(PLAN)},
 	/* A call that does not use the cache goes to its plan, and a hit skips the plan. */
 	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
 	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},
@@ -108,7 +108,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
 	/* A call that lacks room comes back here, and waits for its turn to try again. */
-	[CALL_QUEUE] = {queue, step_queue_woken, TO(REFUSE) | TO(FAIL) | TO(PRICE)},
+	[CALL_QUEUE] = {queue, step_queue_woken, TO(REFUSE) | TO(FAIL) | TO(USER) | TO(PRICE)},
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
 	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT) | TO(QUEUE)},
 	/* The most that each candidate can cost, and the tokens that limits count. A provider may be asked to count. */
@@ -181,6 +181,28 @@ static bool outlives_client(struct call *base)
 	return model_call_of(base)->cache && cache_outlives_client(model_call_of(base));
 }
 
+/* A response in the background is stored already. guard_forget_original() says when else the client's body is gone. */
+static bool forget(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct payload old = call->payload;
+
+	if (call->background || !base->request->http->body.data)
+		return false;
+	if (call->cache && call->cache->read)
+		cache_read_end(call->cache->read);
+	call->payload = (struct payload){old.request, old.json, old.api, base->request->http->body, old.complete_ns,
+		.stream = old.stream, .attempts = old.attempts};
+	call->body = (struct model_body){.list_wait = call->body.list_wait};
+	memset(&call->session_map, 0, offsetof(struct model_call, wait) - offsetof(struct model_call, session_map));
+	call->budget = (struct call_budget){0};
+	if (call->wait) /* Its prompt may become another. */
+		call->wait->money.has_queried = false;
+	call->stream.places &= (uint8_t)~(1 << STREAM_CACHE | 1 << STREAM_GUARD);
+	call->stream.filters[STREAM_CACHE] = call->stream.filters[STREAM_GUARD] = nullptr;
+	return true;
+}
+
 const struct call_kind model_call_kind = {
 	.steps = model_call_steps,
 	.work = work,
@@ -191,6 +213,7 @@ const struct call_kind model_call_kind = {
 	.offload = model_offload,
 	.tokens = model_tokens,
 	.skip_prices = money_skip_prices,
+	.forget = forget,
 	.settle = model_settle,
 	.fill_receipt = model_fill_receipt,
 	.end_with_error = model_end_with_error,

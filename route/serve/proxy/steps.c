@@ -9,6 +9,7 @@ static enum call_step set_price(struct call *base)
 {
 	struct proxy_call *call = proxy_call_of(base);
 
+	call->price = (struct cost){0};
 	if (call->route->upstream.per_call_nusd) {
 		call->price = price_with_fee(call->route->upstream.per_call_nusd, call_fee_ppm(base));
 		call->price.source = COST_SOURCE_CONFIGURED;
@@ -23,7 +24,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_USER]          = {step_user,          step_user_found,      TO(REFUSE)},
 	[CALL_PRICE]         = {set_price,          NULL,                 TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
-	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},
+	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE) | TO(USER) | TO(PRICE)},
 	[CALL_ATTEMPT]       = {proxy_attempt,      NULL,                 0},
 	[CALL_AWAIT]         = {step_wait,          step_after_await,     TO(ATTEMPT) | TO(FAIL)},
 	[CALL_SETTLE]        = {proxy_settle,       NULL,                 0},

@@ -207,7 +207,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct model_call *ca
 	struct cache_policy policy;
 	struct call_cache *cache;
 
-	if (!is_cacheable(call))
+	if (!is_cacheable(call) || request->head_sent) /* A call that was kept alive in its wait can play no entry. */
 		return CALL_PLAN;
 	read_policy(call, &policy);
 	cache = policy.settings.enabled ? arena_alloc(&request->arena, sizeof(*cache)) : NULL;

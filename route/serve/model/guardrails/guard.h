@@ -31,7 +31,8 @@ static inline bool guard_altered_answer(const struct model_call *call)
 	return call->base.guard && call->base.guard->guard.answer_altered;
 }
 
-call_step_function step_guard, step_guard_woken; /* guard_request.c */
+call_step_function step_guard, step_guard_woken;           /* guard_request.c */
+void guard_forget_original(const struct model_call *call); /* for a call with guardrails, as an attempt begins */
 
 /* guard_restored.c, for a call that masks */
 enum call_step guard_recall_restored(

@@ -175,14 +175,11 @@ static enum call_step let_pass(struct call *base)
 }
 
 /* Only a conversation, a session and an endpoint point into what the client sent once the payload is a copy of it. */
-static enum call_step let_copy_pass(struct call *base)
+void guard_forget_original(const struct model_call *call)
 {
-	const struct model_call *call = model_call_of(base);
-
-	if (!call->payload.form && !call->payload.conversation && !call->session && !base->endpoint &&
+	if (!call->payload.form && !call->payload.conversation && !call->session && !call->base.endpoint &&
 		!call->request->internal && call->payload.body.data == call->base.guard->guard.hidden.bytes.data)
 		http_forget_body(call->request->http);
-	return let_pass(base);
 }
 
 /* Later steps expect the payload in the view, where a hook's reply may have replaced it. */
@@ -196,7 +193,7 @@ static enum call_step take_content(struct call *base)
 		return let_pass(base);
 	if (content.data == base->guard->guard.hidden.bytes.data && payload_stays_on_shard(&call->payload))
 		new_bytes -= MIN(call->payload.body.size, new_bytes);
-	return guard_run_cheap(base, new_bytes, replace_payload, let_copy_pass);
+	return guard_run_cheap(base, new_bytes, replace_payload, let_pass);
 }
 
 static enum call_step ask_hooks(struct call *base)

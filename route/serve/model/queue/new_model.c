@@ -50,9 +50,10 @@ static bool has_arrived(const struct model_call *call)
 static enum call_step go_on(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
+	const enum call_step next = has_arrived(call) ? wait_take_settings(call) : CALL_NEXT;
 
-	if (has_arrived(call) && wait_take_settings(call) == CALL_REFUSE)
-		return CALL_REFUSE;
+	if (next != CALL_NEXT)
+		return next;
 	return payload_view(&call->payload) < 0 ? call_refuse_memory(base) : call->body.list_wait->then(base);
 }
 

@@ -12,7 +12,7 @@ call_step_function step_queue, step_queue_woken;
 void wait_begin_call(struct model_call *call, const struct candidate *candidate); /* NULL: the response is cached */
 void wait_end(struct model_call *call);                                           /* these two need call->wait */
 void wait_drain(struct model_shard *shard);
-enum call_step wait_take_settings(struct model_call *call); /* the present ones: CALL_NEXT or CALL_REFUSE */
+enum call_step wait_take_settings(struct model_call *call); /* the present ones, as changes_take() */
 
 /* limits.c */
 call_step_function step_model_limit_key;

@@ -283,8 +283,8 @@ enum call_step step_queue(struct call *base)
 	struct call_wait *wait = call->wait;
 	const struct request *request = call->request;
 
-	if (!wait)
-		return CALL_NEXT; /* on its way from the caches to its first plan */
+	if (!capacity_is_lacking(call))
+		return CALL_NEXT; /* on its way from the caches to its plan */
 	if (wait->money.is_lacking)
 		return leave_other_lines(call) ? wait_for_money(call) : call_refuse_memory(base);
 	if (!wait->room_deadline_ns)
@@ -330,18 +330,14 @@ static void start_over(struct model_call *call)
 
 enum call_step wait_take_settings(struct model_call *call)
 {
-	struct earlier_settings *earlier;
+	enum call_step next;
 
-	if (call->request->shard_snapshot == call->request->worker->snapshot)
+	if (!changes_are_due(&call->base))
 		return CALL_NEXT;
-	earlier = arena_alloc(&call->request->arena, sizeof(*earlier));
-	if (!earlier)
-		return call_refuse_memory(&call->base);
-	*earlier = (struct earlier_settings){.next = call->body.earlier_settings};
-	call->body.earlier_settings = earlier;
+	next = changes_take(&call->base);
 	if (!call_is_cached(call)) /* its plan chooses again */
 		call->choice = (struct call_choice){.place = call->choice.place};
-	return changes_take(&call->base, &earlier->snapshot);
+	return next;
 }
 
 /* Once a new day has begun in one of its budgets, the call counts as one of that day. */
@@ -358,11 +354,12 @@ static void follow_midnight(struct call *call)
 
 static enum call_step try_again(struct model_call *call)
 {
+	enum call_step next;
+
 	follow_midnight(&call->base);
-	if (wait_take_settings(call) == CALL_REFUSE)
-		return CALL_REFUSE;
 	start_over(call);
-	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
+	next = wait_take_settings(call);
+	return next == CALL_NEXT && call_is_cached(call) ? CALL_PRICE : next;
 }
 
 static enum call_step end_money_stage(struct model_call *call)

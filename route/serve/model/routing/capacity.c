@@ -79,16 +79,20 @@ void capacity_forget(struct model_call *call)
 		call->wait->ticket.entries[i].need = NEED_NONE;
 }
 
+bool capacity_is_lacking(const struct model_call *call)
+{
+	for (unsigned i = 0; call->wait && i < call->wait->ticket.entry_count; i++)
+		if (call->wait->ticket.entries[i].need != NEED_NONE)
+			return true;
+	return false;
+}
+
 enum call_step capacity_or_refusal(struct model_call *call, enum call_step refusal)
 {
-	struct call_wait *wait = call->wait;
-
-	for (unsigned i = 0; wait && !wait->over && i < wait->ticket.entry_count; i++)
-		if (wait->ticket.entries[i].need != NEED_NONE) {
-			wait->refusal = refusal;
-			return CALL_QUEUE;
-		}
-	return refusal;
+	if (!capacity_is_lacking(call) || call->wait->over)
+		return refusal;
+	call->wait->refusal = refusal;
+	return CALL_QUEUE;
 }
 
 /* ---- deployments ---- */

@@ -19,6 +19,7 @@ void capacity_note_full(struct model_call *call, const struct candidate *candida
 void capacity_note_throttled(struct model_call *call, const struct candidate *candidate);
 void capacity_note_limit(struct model_call *call, const struct limit_request *limit); /* which has refused */
 void capacity_forget(struct model_call *call);
+bool capacity_is_lacking(const struct model_call *call); /* whether anything was noted since */
 
 /* For the line of a budget, a balance or a run, where a call waits whatever `max_wait_ms` says. */
 bool capacity_money_is_taken(const struct model_call *call, uint64_t line);

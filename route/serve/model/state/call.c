@@ -37,9 +37,6 @@ void model_call_free(struct request *request)
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
 	call_fini(&call->base);
-	for (const struct earlier_settings *earlier = call->body.earlier_settings; earlier; earlier = earlier->next)
-		if (earlier->snapshot)
-			shard_snapshot_give(earlier->snapshot);
 	freelist_give(&call->shard->spare_calls, call);
 }
 

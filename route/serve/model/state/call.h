@@ -40,18 +40,11 @@ struct list_wait {
 	uint64_t round_count, deadline_ns;
 };
 
-/* Settings that a call had before it waited, and into which it may still point: queue/wait.c. */
-struct earlier_settings {
-	struct earlier_settings *next;
-	struct shard_snapshot *snapshot; /* a reference; may be NULL */
-};
-
 struct model_body {
 	struct usage_wait *usage_wait; /* keeps the body after the client has left; NULL: none. unfinished.c */
 	struct timer forget_timer;     /* frees the body of a long stream: read.c */
 	const char *user;              /* the end user that it names; NULL: none. intake/user.c */
 	struct list_wait *list_wait;   /* NULL: it has not waited for a list of models */
-	struct earlier_settings *earlier_settings;
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;

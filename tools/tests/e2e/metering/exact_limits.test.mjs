@@ -9,6 +9,7 @@ import { eventually, until } from "../support/harness.mjs";
 import { ASTRA, OPUS, claudeCode, codex, openParallelTurns, shortChat } from "../support/parallel_turns.mjs";
 
 const yaml = "reservations: worst_case\n",
+  PAUSE_MS = 300, // after which a call that is no model call has asked for its money again
   AMPLE_TOKENS = 32000; // less than the unspent money pays for in these tests
 
 const ofKey = (usd) => ({ key: { budget: { monthly_usd: usd } } });
@@ -176,23 +177,39 @@ const anywhere = {
     }
   },
 
-  async "only a change that concerns such a call ends its wait"(world) {
+  async "a change of settings fails no waiting call of any kind, and a raise admits each"(world) {
     const kinds = Object.keys(KINDS),
-      refusals = await budgetRefusals(world.nodes.at(-1), "monthly"),
-      { answers } = await callBesideStream(world, ofKey(1), kinds);
-    await world.admin("POST", "keys", { name: `${world.id}-colleague`, workspace: world.id });
-    await world.admin("PUT", `projects/${world.id}-http`, {
-      kind: "http",
-      workspace: world.id,
-      routes: [{ ...PRICED, price: { per_call_usd: 0.02 }, path: "/**", upstreams: [`${world.origin}/tool`] }],
-    });
-    await until(async () => (await budgetRefusals(world.nodes.at(-1), "monthly")) > refusals, "a wait ends");
-    await world.release();
-    const served = (await answers).map((text) => SERVED.test(text));
+      { answers } = await callBesideStream(world, { key: { ...ofKey(1).key, limits: { rpm: 1000 } } }, kinds);
+    const changes = [
+      ["POST", "keys", { name: `${world.id}-colleague`, workspace: world.id }],
+      ["PATCH", `teams/${world.id}`, { limits: { rpm: 1000 } }],
+      ["PATCH", `workspaces/${world.id}`, { users: { header: "x-user", budget: { daily_usd: 100 } } }],
+      [
+        "PUT",
+        `projects/${world.id}-http`,
+        {
+          kind: "http",
+          workspace: world.id,
+          routes: [{ ...PRICED, price: { per_call_usd: 0.02 }, path: "/**", upstreams: [`${world.origin}/tool`] }],
+        },
+      ],
+    ];
+    for (const change of changes) await Promise.all([world.admin(...change), sleep(PAUSE_MS)]);
+    await world.admin("PATCH", `keys/${world.keyId}`, ofKey(100).key);
+    await until(() => world.held.length === 2, "the chat is sent beside the stream");
+    world.held.pop()();
     assert.deepEqual(
-      kinds.filter((kind, i) => !served[i]),
-      ["http"],
+      (await answers).map((text, i) => `${kinds[i]}: ${text}`).filter((text) => !SERVED.test(text)),
+      [],
     );
+    await world.release();
+  },
+
+  async "a waiting tool call meets a new guardrail"(world) {
+    const { answers } = await callBesideStream(world, ofKey(1), ["mcp"]);
+    await world.admin("PATCH", `keys/${world.keyId}`, { guardrails: { deny_patterns: ["web_find"] } });
+    assert.match((await answers)[0], /guardrail/);
+    await world.release();
   },
 
   async "a waiting batch is not sent to a model or a provider that has been barred meanwhile"(world) {

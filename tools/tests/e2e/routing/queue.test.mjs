@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { metric, receiptOf } from "../support/admin.mjs";
 import { generationsSuite } from "../support/generations.mjs";
 import { chat, eventually, run, MASTER_KEY } from "../support/harness.mjs";
-import { openScripted } from "../support/scripted_world.mjs";
+import { EVENTS, chunk, openScripted } from "../support/scripted_world.mjs";
 import { connect } from "../support/sockets.mjs";
 
 const provider = (name, more) => `  - { name: ${name}, kind: openai_compatible, base_url: ORIGIN/v1, ${more} }`;
@@ -332,7 +332,11 @@ const rules = {
       [[402, "budget_exceeded"], (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 0 } }")],
       [served, (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 100 } }")],
       [[503, "no_deployment"], (config) => config.replace("routing: { ", "routing: { blocked_providers: [narrow], ")],
-      [[503, "settings_changed"], (config) => `${config}guardrails: { deny_patterns: [hello] }\n`],
+      [[422, "guardrail_blocked"], (config) => `${config}guardrails: { deny_patterns: [hello] }\n`],
+      [served, (config) => `${config}guardrails: { deny_patterns: [farewell] }\n`],
+      [served, (config) => `${config.replace("secret: b }", "secret: b, team: new }")}teams: [{ id: new }]\n`],
+      [served, (config) => config.replace("secret: b }", "secret: b, cache: { cache_enabled: true } }")],
+      [[400, "run_required"], (config) => config.replace("secret: b }", "secret: b, runs: { required: true } }")],
       [served, (config) => config.replaceAll("provider: narrow", "provider: open").replace(/.*name: narrow.*\n/, "")],
       [served, (config) => config.replace("api_key: first", "api_key: second"), {}, { secret: "second" }],
       [served, (config) => config.replace(/(name: narrow.*?)\/v1/, "$1/v2"), {}, { path: "/v2/chat/completions" }],
@@ -358,21 +362,75 @@ const rules = {
     }
   },
 
-  async "no call is sent for a person who has got a first budget, or was disabled"(world) {
+  async "a call is read again as its client sent it, under the present guardrails"(world) {
+    const MAIL = "ann@example.com",
+      masking = `${world.config}guardrails: { pii_detection_enabled: true, pii_action: mask }\n`;
+    const echo = ({ body: { messages, stream } }) =>
+      stream
+        ? [200, `${chunk({ content: messages[0].content })}${chunk({}, "stop")}data: [DONE]\n\n`, EVENTS]
+        : [200, { choices: [{ index: 0, message: { ...messages[0], role: "assistant" }, finish_reason: "stop" }] }];
+    for (const [before, after] of [
+      [world.config, masking],
+      [masking, world.config],
+      [masking, `${masking}# a reload\n`],
+    ]) {
+      await world.gateway.reload(before);
+      const release = await occupy(world, "a", "narrow", {}, echo);
+      const answers = await line(
+        world,
+        [false, true].map((stream, i) => [
+          "cached",
+          "narrow",
+          { stream, messages: [{ role: "user", content: `Write ${before.length + after.length * 2 + i} to ${MAIL}` }] },
+          { headers: { "idempotency-key": `${before.length}-${after.length}-${i}` } },
+        ]),
+      );
+      await world.gateway.reload(after);
+      await release();
+      for (const { status, text } of await Promise.all(answers))
+        assert.ok(status === 200 && text.replaceAll(/"}.*?"content":"/gs, "").includes(MAIL), text);
+      assert.deepEqual(
+        world.calls.slice(1).map(({ body }) => body.messages[0].content.includes(MAIL)),
+        Array(2).fill(!after.includes("mask")),
+      );
+    }
+    await world.gateway.reload(world.config);
+  },
+
+  async "an endpoint's call gets the present template, and is refused if the endpoint is gone"(world) {
+    const withEndpoint = (prompt) =>
+      `${world.config}projects: [{ id: p, endpoints: [{ slug: e, model: narrow, system_prompt: ${prompt} }] }]\n`;
+    for (const [after, expected, prompt] of [
+      [withEndpoint("Later"), [200, undefined], "Later"],
+      [world.config, [404, "endpoint_not_found"]],
+    ]) {
+      await world.gateway.reload(withEndpoint("Earlier"));
+      const release = await occupy(world, "a", "narrow"),
+        answer = world.ask("/api/p/e", { input: "Hello" }, { key: "b" });
+      await waiting(world, 1);
+      await world.gateway.reload(after);
+      await release();
+      assert.deepEqual([told(await answer), world.calls[1]?.body.messages[0].content], [expected, prompt]);
+    }
+  },
+
+  async "a person's first budget applies to their waiting call, and a disabled person's is not sent"(world) {
     await world.gateway.reload(
       world.config.replace("workspaces:\n", "$&  - { id: default, users: { from_body: true } }\n"),
     );
     const release = await occupy(world, "a", "narrow");
     const answers = await line(
       world,
-      ["ann", "bob", "cyd"].map((user) => ["b", "narrow", { user }]),
+      ["ann", "bob", "cyd", "dan"].map((user) => ["b", "narrow", { user }]),
     );
     await world.admin("PATCH", "/people/ann", { budget: { daily_usd: 0 } });
+    await world.admin("PATCH", "/people/dan", { budget: { daily_usd: 100 } });
     await world.admin("PATCH", "/people/bob", { disabled: true });
     await release();
     assert.deepEqual((await Promise.all(answers)).map(told), [
-      [503, "settings_changed"],
+      [402, "budget_exceeded"],
       [403, "user_disabled"],
+      [200, undefined],
       [200, undefined],
     ]);
     await world.gateway.reload(world.config);
