@@ -72,19 +72,10 @@ static int64_t reset_at_once_nusd(const struct scenario *s, const struct call *c
 	return MIN(nusd, unbooked_nusd);
 }
 
-/* A whole answer without a usage is booked by its bytes. Some servers never tell one, so that blocks nothing. */
-static int64_t untold_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
-{
-	const struct attempt *last = book_attempt(&s->book, call->id, call->attempt_count);
-
-	return last && last->sent_whole && !last->usage_known ? MIN(invoice_attempt_nusd(s, last), unbooked_nusd) : 0;
-}
-
 static int64_t (*const allowances[])(const struct scenario *s, const struct call *call, int64_t unbooked_nusd) = {
 	lost_with_power_nusd,
 	lost_with_receipt_nusd,
 	reset_at_once_nusd,
-	untold_nusd,
 };
 
 /* No call is allowed more than its receipt lacks of its bill. */
@@ -184,7 +175,7 @@ void audit_receipt(struct scenario *s, struct call *call, const struct receipt *
 
 	call->free_nusd = call->booked_nusd = call->hosted_nusd = 0;
 	charges_each(receipt, add_booked, &(struct booked){s, call});
-	call->booked_incomplete = receipt->cost_incomplete;
+	call->booked_estimate = receipt->tokens_estimated;
 	call->tried_count = receipt->attempt_count + 1;
 	call->booked_day = day_of(receipt->wall_ns);
 	if (!receipt->cost_incomplete &&
@@ -286,12 +277,17 @@ static int64_t unbooked_free_nusd(const struct scenario *s)
 	return terms_have_faults(&s->terms) ? s->gates[0]->life_count * scenario_cost_nusd(s, MODEL_BOTH, &dearest) : 0;
 }
 
-static bool has_incomplete_receipt(const struct scenario *s)
+/* A call that no provider has seen may be held too, since the gateway cannot know that. */
+static int64_t may_hold_nusd(const struct scenario *s, const struct account *account)
 {
+	int64_t nusd = 0;
+
 	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
-		if (call->booked_incomplete)
-			return true;
-	return false;
+		if (!(account->of_one_key && call->of_colleague) &&
+			(!account->hosted_only || call->model == MODEL_BOTH) &&
+			(account->day == ANY_DAY || !call->receipt_count || call->booked_day == account->day))
+			nusd += fairness_may_hold_nusd(s, call);
+	return nusd;
 }
 
 static void check_unaccounted(struct scenario *s, const struct account *account, const struct sums *sums)
@@ -303,9 +299,10 @@ static void check_unaccounted(struct scenario *s, const struct account *account,
 			"%s is billed %lld nano-USD; %lld are booked, %lld unaccounted and %lld allowed for",
 			account->name, (long long)sums->billed_nusd, (long long)sums->booked_nusd,
 			(long long)account->unaccounted_nusd, (long long)sums->allowed_nusd);
-	if (account->unaccounted_nusd && !s->terms.crashes && !has_incomplete_receipt(s))
-		scenario_break(s, "only a call without its count leaves unaccounted money",
-			"%s has %lld nano-USD unaccounted", account->name, (long long)account->unaccounted_nusd);
+	if (account->unaccounted_nusd > may_hold_nusd(s, account))
+		scenario_break(s, "held money is at most what the providers could have made",
+			"%s holds %lld nano-USD, and its calls without a count can have cost %lld", account->name,
+			(long long)account->unaccounted_nusd, (long long)may_hold_nusd(s, account));
 }
 
 static void check_estimated_budget(struct scenario *s, const struct account *account)
@@ -357,8 +354,6 @@ void audit_accounts(struct scenario *s)
 				 .of_one_key = true,
 				 .limit_nusd = is_race(s) ? t->budget_nusd : t->spending.key_budget_nusd,
 				 .unaccounted_nusd = is_run(s) ? -1 : found->key_nusd});
-	if (t->spending.agents.on)
-		fairness_check_held(s, found->key_nusd);
 	if (t->race.hosted)
 		check_account(s,
 			&(struct account){

@@ -192,7 +192,7 @@ struct call {
 	unsigned used_tokens;
 	/* As the stores have it. */
 	unsigned receipt_count;
-	bool booked_incomplete, booked_interrupted;
+	bool booked_estimate, booked_interrupted;
 	unsigned tried_count;           /* attempts, also those that reached no provider */
 	uint32_t booked_day;            /* since 1970 */
 	int64_t booked_nusd, hosted_nusd, free_nusd; /* the first two include what its free tokens are worth */

@@ -6,6 +6,7 @@
 #include "fuzz/sim/agents.h"
 #include "fuzz/sim/audit.h"
 #include "fuzz/sim/estimates.h"
+#include "fuzz/sim/invariants.h"
 #include "fuzz/sim/invoice.h"
 
 enum {
@@ -14,6 +15,7 @@ enum {
 	UNKNOWN_TOKENS = 262144,    /* of output, that a model without a known limit may write */
 	SMALL_MODEL_TOKENS = 16384, /* sim/one's limit */
 	STOPPING_MS = 300,          /* until a provider notices a disconnect */
+	USUAL_TOKENS_PER_S = 1000,
 	MONEY_WAIT_S = 225,
 };
 
@@ -157,11 +159,10 @@ static uint64_t stream_end_ns(const struct scenario *s, const struct call *call)
 }
 
 /* What was seen counts a token for each byte, besides what there was time for. */
-static int64_t could_have_made_nusd(const struct scenario *s, const struct call *call)
+static int64_t could_have_made_nusd(const struct scenario *s, const struct call *call, uint64_t end_ns)
 {
 	const struct agent_terms *agents = &s->terms.spending.agents;
 	int64_t tries = MAX(call->tried_count, call->attempt_count + 1), tokens = 0;
-	uint64_t end_ns = call_is_stream(call) ? stream_end_ns(s, call) : UINT64_MAX;
 	size_t prompt_bytes = call->may_grow ? BODY_MAX_BYTES * 2 : call->body_bytes;
 
 	if (end_ns == UINT64_MAX)
@@ -172,30 +173,24 @@ static int64_t could_have_made_nusd(const struct scenario *s, const struct call 
 		tokens += attempt->figures.completion + attempt->sent_bytes;
 	}
 	tokens += ((int64_t)((end_ns - call->sent_ns) / NS_PER_MS) + tries * STOPPING_MS) *
-		  MAX(agents->tokens_per_s[0], agents->tokens_per_s[1]) / 1000;
+		  MAX(MAX(agents->tokens_per_s[0], agents->tokens_per_s[1]), USUAL_TOKENS_PER_S) / 1000;
 	return (tries - 1) * most_nusd_of(s, call, prompt_bytes, 0) + most_nusd_of(s, call, prompt_bytes, tokens);
 }
 
-/* A power cut brings back reservations that had ended, and a lost receipt hides which calls were cut. */
-static bool are_cut_calls_known(const struct scenario *s)
+/*
+ * A power cut brings back reservations that had ended. Without a receipt for it, a crash keeps a whole reservation, and
+ * a full disk hides whether a call had its count.
+ */
+int64_t fairness_may_hold_nusd(const struct scenario *s, const struct call *call)
 {
-	for (unsigned i = 0; i < s->gates[0]->life_count; i++)
-		if (s->gates[0]->lives[i].end == LIFE_POWER_CUT)
-			return false;
-	return !s->was_full && s->terms.durability != DURABILITY_RELAXED;
-}
+	const bool is_killed = was_killed_in_flight(s, call);
 
-void fairness_check_held(struct scenario *s, int64_t held_nusd)
-{
-	int64_t nusd = 0;
-
-	if (!are_cut_calls_known(s))
-		return;
-	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
-		if (call_is_served(call) && (was_killed_in_flight(s, call) || call->booked_incomplete))
-			nusd += could_have_made_nusd(s, call);
-	if (held_nusd > nusd)
-		scenario_break(s, "held money is at most what the providers could have made",
-			"the key's month holds %lld nano-USD, and its cut calls can have cost %lld",
-			(long long)held_nusd, (long long)nusd);
+	if (!call_is_served(call) || !call->life)
+		return 0;
+	if (invariants_power_was_cut_since(s, call) ||
+		(!call->receipt_count && (s->was_full || s->terms.durability == DURABILITY_RELAXED)))
+		return could_have_made_nusd(s, call, UINT64_MAX);
+	if (!is_killed && !call->booked_estimate)
+		return 0;
+	return could_have_made_nusd(s, call, call_is_stream(call) ? stream_end_ns(s, call) : UINT64_MAX);
 }

@@ -17,7 +17,7 @@ void fairness_check_arrival(struct scenario *s, const struct call *call, const s
 
 void fairness_check_status(struct scenario *s, const struct call *call); /* of a whole response */
 
-/* After all receipts: what the key's month holds as unaccounted. */
-void fairness_check_held(struct scenario *s, int64_t held_nusd);
+/* After all receipts, in any history with real counts: the most that an exact limit may keep for the call. */
+int64_t fairness_may_hold_nusd(const struct scenario *s, const struct call *call);
 
 #endif

@@ -104,8 +104,10 @@ const heldOf = async (world, account) =>
 
 const tests = {
   async "twenty errors while the model thinks cost the day what they are billed"(world) {
-    const account = await openAccount(world, DAY_USD);
+    const account = await openAccount(world, DAY_USD),
+      beganMs = performance.now();
     await failThenServe(world, account, "opus", 20);
+    account.mayHoldUsd = inTimeUsd(beganMs, { count: 20 });
     assert.ok(Math.abs((await judge(world, account)).receiptsUsd / account.billUsd - 1) < 0.1);
   },
 
@@ -120,16 +122,19 @@ const tests = {
   },
 
   async "nor does a timeout"(world) {
-    const account = await openAccount(world, DAY_USD);
+    const account = await openAccount(world, DAY_USD),
+      beganMs = performance.now();
     await world.answer((_, response) => (think(account, response).write(thinking), response));
     await ask(world, account, turn("hasty"));
+    account.mayHoldUsd = inTimeUsd(beganMs, { count: world.calls.length });
     await judge(world, account);
   },
 
   async "nor a stop"(world) {
-    const account = await openAccount(world, DAY_USD);
+    const account = await openAccount(world, DAY_USD),
+      beganMs = performance.now();
     await cutEight(world, account, () => world.gateway.stop());
-    account.calls = 8;
+    Object.assign(account, { calls: 8, mayHoldUsd: inTimeUsd(beganMs, { atOnce: 8 }) });
     await judge(world, account);
   },
 

@@ -254,10 +254,11 @@ const cuts = {
     const messages = [
       { role: "user", content: [{ type: "text", text: PROMPT, cache_control: { type: "ephemeral" } }] },
     ];
-    for (const [cache, share] of [
-      [{}, 0.25],
-      [{ cache_creation_input_tokens: tokens }, 0.001],
+    for (const [cache, share, promptBoundUsd] of [
+      [{}, 0.25, (5 * JSON.stringify(PROMPT).length) / 1e6],
+      [{ cache_creation_input_tokens: tokens }, 0.001, 0],
     ]) {
+      const beganMs = performance.now();
       const { body, type } = streamOf([
         { type: "message_start", message: { ...CLAUDE, content: [], usage: { input_tokens: 3, ...cache } } },
         { type: "content_block_start", index: 0, content_block: CLAUDE.content[0] },
@@ -265,6 +266,7 @@ const cuts = {
       const account = { ...(await openAccount(world, 400)), billUsd },
         request = { model: "bedrock", stream: true, max_tokens: 128000, messages };
       const bookedUsd = await cut(world, account, "/v1/messages", request, [200, body, { "content-type": type }]);
+      account.mayHoldUsd = promptBoundUsd + (20 * (performance.now() - beganMs + 300)) / 1e6; // a token a millisecond
       await judge(world, account);
       assert.ok(Math.abs(bookedUsd - billUsd) <= share * billUsd, `booked ${bookedUsd} USD for a bill of ${billUsd}`);
     }

@@ -46,6 +46,7 @@ models:
   - { id: gemini, provider: gemini, upstream_model: gemini-2.5-pro, ${PRICE} }
 `;
 const CHAT = "/v1/chat/completions",
+  PROMPT_BOUND_TOKENS = 200,
   messages = [{ role: "user", content: "Think." }];
 const usd = (promptTokens, outputTokens) => (promptTokens + 10 * outputTokens) / 1e6;
 
@@ -58,7 +59,10 @@ function think(account, body, tokens) {
 
 // The same for a request that is cut. The gateway takes one that is `dropped` without a response to be free.
 function thinkInVain(account, body, tokens, dropped = false) {
-  account.unseenUsd += usd(dropped ? 10 : 0, think(account, body, tokens).completion_tokens);
+  const output = think(account, body, tokens).completion_tokens;
+  account.unseenUsd += usd(dropped ? 10 : 0, output);
+  account.uncoveredUsd += dropped ? usd(10, output) : 0;
+  account.mayHoldUsd += usd(PROMPT_BOUND_TOKENS, limitOf(body));
 }
 
 // Calls one after the other, until the budget refuses.

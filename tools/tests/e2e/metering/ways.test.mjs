@@ -234,13 +234,12 @@ const tests = {
     }
   },
 
-  async "a way that only the response shows holds money, but not a day's"(world) {
+  async "a way that only the response shows is marked incomplete, and holds nothing"(world) {
     const account = await openAccount(world, 50),
       billUsd = usd(2, 8, 6);
     await call(world, account, CHAT, { model: "gpt-4.1", max_tokens: 32000 }, ofOpenai("warp"), billUsd);
-    account.unseenUsd = billUsd - usd(2, 8, 1); // nothing tells the rate of that way
-    const { heldUsd, exact } = await judge(world, account);
-    assert.ok(!exact && heldUsd < 2 * billUsd, `${heldUsd} USD are held`);
+    account.unseenUsd = account.uncoveredUsd = billUsd - usd(2, 8, 1); // nothing tells the rate of that way
+    assert.ok(!(await judge(world, account)).exact);
     await eventually(
       () => /a way that has no price.*price_variants\[\]\.service_tier/.test(world.gateway.child.output()),
       "the warning",

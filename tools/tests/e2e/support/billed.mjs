@@ -19,6 +19,8 @@ export async function openAccount(world, budgetUsd, more = {}) {
     tag,
     billUsd: 0,
     unseenUsd: 0,
+    mayHoldUsd: 0,
+    uncoveredUsd: 0,
     calls: 0,
     options: { key: secret, headers: { "x-gateway-tags": tag } },
   };
@@ -39,8 +41,8 @@ export async function booksOf(world, account) {
   };
 }
 
-// The receipts are within the budget. They equal the bill unless one is incomplete, and only then an exact limit holds
-// money, which covers the rest of the bill.
+// The receipts are within the budget, and equal the bill unless one is incomplete. An exact limit then holds the rest of
+// the bill, but no more than `mayHoldUsd`. `uncoveredUsd` is what the manual leaves out of that promise.
 // Then the complete ones still do not exceed it, and estimates are near it. They may lack only `unseenUsd`: what the
 // provider billed for output that it never sent, or for a request that it dropped without a response.
 export async function judge(world, account) {
@@ -49,8 +51,12 @@ export async function judge(world, account) {
   const told = `billed ${billUsd.toFixed(4)} of ${budgetUsd} USD; receipts ${books.receiptsUsd.toFixed(4)}, unaccounted ${books.heldUsd}`;
   books.exact = !books.receipts.some(({ cost }) => cost.incomplete);
   assert.ok(billUsd > 0 && books.receiptsUsd <= (budgetUsd ?? Infinity), told);
-  const mayHold = !books.exact && world.config?.includes("reservations: worst_case");
-  assert.ok(books.heldUsd === 0 || (mayHold && billUsd <= books.receiptsUsd + books.heldUsd + 1e-9), told);
+  const isExact = budgetUsd && world.config?.includes("reservations: worst_case");
+  assert.ok(books.heldUsd <= (isExact ? account.mayHoldUsd : 0), `${told}, of ${account.mayHoldUsd} allowed`);
+  assert.ok(
+    !isExact || billUsd - account.uncoveredUsd <= Math.min(books.receiptsUsd + books.heldUsd, budgetUsd) + 1e-9,
+    told,
+  );
   const completeUsd = books.receipts.reduce((sum, { cost }) => sum + (cost.incomplete ? 0 : cost.total_usd), 0);
   assert.ok(near(billUsd, completeUsd) || (!books.exact && completeUsd < billUsd), `${told}, complete ${completeUsd}`);
   const estimatedUsd = books.receiptsUsd - completeUsd,
