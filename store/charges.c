@@ -25,6 +25,18 @@ unsigned charges_list(const struct receipt *receipt, struct receipt_charge list[
 	return count + 1;
 }
 
+unsigned charges_list_shown(const struct receipt *receipt, struct receipt_charge list[static RECEIPT_CHARGES_MAX + 1])
+{
+#define IS_ZERO(member) !last->member &&
+	unsigned count = charges_list(receipt, list);
+	const struct receipt_charge *last = &list[count - 1];
+
+	if (count > 1 && PARTS(IS_ZERO) slice_equal(last->provider, last[-1].provider) &&
+		slice_equal(last->model, last[-1].model) && slice_equal(last->credential, last[-1].credential))
+		count--;
+	return count > 1 ? count : 0;
+}
+
 int charges_split(const struct receipt *receipt, charge_visit *visit, void *context)
 {
 	struct receipt_charge list[RECEIPT_CHARGES_MAX + 1];

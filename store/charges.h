@@ -11,6 +11,9 @@
 /* Fills in the attempts in their order, and returns how many. The last one is always there. */
 unsigned charges_list(const struct receipt *receipt, struct receipt_charge list[static RECEIPT_CHARGES_MAX + 1]);
 
+/* The same for a reader: a failed last attempt that has an earlier charge is not listed twice. 0: there is only one. */
+unsigned charges_list_shown(const struct receipt *receipt, struct receipt_charge list[static RECEIPT_CHARGES_MAX + 1]);
+
 /* `part` is the receipt with one attempt's payer, tokens and cost. Only the last one has the savings. */
 typedef int charge_visit(void *context, const struct receipt *part, bool is_last);
 int charges_split(const struct receipt *receipt, charge_visit *visit, void *context);

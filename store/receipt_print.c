@@ -511,11 +511,12 @@ static const struct receipt_format format_charges = {
 static void print_charges(struct printer *p, struct slice path, const struct receipt *r)
 {
 	struct receipt_charge list[RECEIPT_CHARGES_MAX + 1];
+	const unsigned count = r->earlier_charges.size ? charges_list_shown(r, list) : 0;
 
-	if (!r->earlier_charges.size)
+	if (!count)
 		return;
 	text_char(print_key(p, path), '[');
-	for (unsigned i = 0, count = charges_list(r, list); i < count; i++)
+	for (unsigned i = 0; i < count; i++)
 		print_charge(&list[i], json_put(p->json, NULL), false);
 	text_char(p->json, ']');
 }

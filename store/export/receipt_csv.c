@@ -83,7 +83,7 @@ static void print_tags(struct text *csv, const struct receipt *receipt)
 static void print_attempts(struct text *csv, const struct receipt *receipt)
 {
 	struct receipt_charge list[RECEIPT_CHARGES_MAX + 1];
-	unsigned count = receipt->earlier_charges.size ? charges_list(receipt, list) : 0;
+	unsigned count = charges_list_shown(receipt, list);
 	LOCAL_TEXT(cell, 2 * RECEIPT_CHARGES_BYTES_MAX);
 
 	for (unsigned i = 0; i < count; i++) {

@@ -183,7 +183,10 @@ const cut = {
       const account = await openAccount(world, 1);
       await world.answer(({ body }, response) => (thinkInVain(account, body, 30000, dropped), end(response), response));
       await askUntilRefused(world, account, 4, { model, stream, max_completion_tokens: 30000 });
-      assert.ok(!(await judge(world, account)).exact);
+      const { exact, receipts } = await judge(world, account);
+      assert.ok(!exact);
+      for (const { cost } of receipts)
+        assert.ok(cost.attempts?.every(({ total_usd: usd }) => usd > 0) ?? true, JSON.stringify(cost));
     }
   },
 
