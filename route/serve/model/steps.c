@@ -17,8 +17,18 @@
 static enum call_step guard_once_listed(struct call *base)
 {
 	if (base->request->settings->routing.listable_names.count && new_model_is_possible(model_call_of(base)))
-		return new_model_wait(model_call_of(base), step_guard);
+		return new_model_wait(model_call_of(base));
 	return step_guard(base);
+}
+
+static enum call_step guard_or_list_woken(struct call *base)
+{
+	enum call_step next;
+
+	if (base->guard)
+		return step_guard_woken(base);
+	next = new_model_go_on(model_call_of(base));
+	return next == CALL_NEXT ? step_guard(base) : next;
 }
 
 /* Followers of a call that waits would hold money, and the very room that it needs. So each waits by itself. */
@@ -100,7 +110,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_EXPAND_REFERENCES] = {step_expand_references, step_references_expanded, TO(REFUSE) | TO(READ)},
 
 	/* Guardrails. The payload is whole, and the steps below see only what may leave, or refuse it. */
-	[CALL_GUARD] = {guard_once_listed, step_guard_woken, TO(REFUSE) | TO(RECEIVE) | TO(USER) | TO(PLAN)},
+	[CALL_GUARD] = {guard_once_listed, guard_or_list_woken, TO(REFUSE) | TO(RECEIVE) | TO(USER) | TO(PLAN)},
 	/* A call that does not use the cache goes to its plan, and a hit skips the plan. */
 	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
 	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},

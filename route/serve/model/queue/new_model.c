@@ -46,15 +46,12 @@ static bool has_arrived(const struct model_call *call)
 	return model_index_find(call->request->worker->snapshot->shared->model_index, call->model_name) != NULL;
 }
 
-/* Resumes a call that has waited for its model, and parses its body again. Other calls have used the view meanwhile. */
-static enum call_step go_on(struct call *base)
+/* The body is parsed again, since other calls have used the view meanwhile. */
+enum call_step new_model_go_on(struct model_call *call)
 {
-	struct model_call *call = model_call_of(base);
 	const enum call_step next = has_arrived(call) ? wait_take_settings(call) : CALL_NEXT;
 
-	if (next != CALL_NEXT)
-		return next;
-	return payload_view(&call->payload) < 0 ? call_refuse_memory(base) : call->body.list_wait->then(base);
+	return next == CALL_NEXT && payload_view(&call->payload) < 0 ? call_refuse_memory(&call->base) : next;
 }
 
 static bool is_over(const struct list_wait *wait)
@@ -71,18 +68,16 @@ static void on_poll(struct timer *timer)
 	struct list_wait *wait = container_of(timer, struct list_wait, poll);
 	struct call *base = &wait->call->base;
 	struct request *request = base->request;
-	bool waits = base->step == wait->step; /* else the client has left, or the key has ended */
 
-	if (waits && !is_over(wait)) {
+	if (base->step == CALL_GUARD && !is_over(wait)) { /* else the client has left, or the key has ended */
 		timer_arm(request_timers(request), timer, request_now_ns(request) + POLL_NS);
 		return;
 	}
-	if (waits)
-		call_resume(base, go_on);
+	call_wake(base, CALL_GUARD);
 	request_release(request);
 }
 
-enum call_step new_model_wait(struct model_call *call, call_step_function *then)
+enum call_step new_model_wait(struct model_call *call)
 {
 	struct request *request = call->request;
 	struct list_wait *wait;
@@ -97,8 +92,6 @@ enum call_step new_model_wait(struct model_call *call, call_step_function *then)
 	if (!wait)
 		return call_refuse_memory(&call->base);
 	*wait = (struct list_wait){.call = call,
-		.step = call->base.step,
-		.then = then,
 		.round_count = list_rounds_want(&request->worker->services->list_rounds),
 		.deadline_ns = request_now_ns(request) + WAIT_MAX_NS};
 	request_hold(request);

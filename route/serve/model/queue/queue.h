@@ -33,7 +33,8 @@ enum call_step money_wait_or_refuse(struct model_call *call); /* for a call that
 
 /* new_model.c: whether a provider's next list may have the call's unknown model, and the wait for that list. */
 bool new_model_is_possible(const struct model_call *call);
-enum call_step new_model_wait(struct model_call *call, call_step_function *then);
+enum call_step new_model_wait(struct model_call *call);  /* in CALL_GUARD */
+enum call_step new_model_go_on(struct model_call *call); /* once that is woken */
 
 /* owner.c. The first three send the call's ticket to the queue's owner. */
 void owner_ask_turn(struct call_wait *wait); /* wait->replied() follows, unless the call has left */

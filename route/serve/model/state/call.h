@@ -34,8 +34,6 @@ struct side_bound {
 /* A call's wait for a model that no provider has listed so far: queue/new_model.c. */
 struct list_wait {
 	struct model_call *call;
-	enum call_step step;
-	call_step_function *then;
 	struct timer poll;
 	uint64_t round_count, deadline_ns;
 };

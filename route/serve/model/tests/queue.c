@@ -3,6 +3,7 @@
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/serve/model/cache/cache.h"
+#include "route/settings/model_index.h"
 
 #include <stdio.h>
 
@@ -154,10 +155,55 @@ SPEC(a_call_without_a_limit_keeps_behind_those_that_wait_for_its_budget)
 	assert_answer(200, "Hello");
 }
 
+/* The call begins under earlier settings, with the first `model_count` models. The worker has the present ones then. */
+static void ask_before_reload(const char *key, const char *body, unsigned model_count)
+{
+	static char *globs[] = {"*"};
+	struct shard_snapshot *first = calls.worker.snapshot,
+			      present = {.shared = first->shared, .origins = first->origins, .owner = first->owner};
+	struct snapshot shared = *first->shared;
+	struct settings settings = *shared.settings;
+	struct model_index *index;
+
+	settings.model_count = model_count;
+	settings.routing.listable_names = (struct strings){.count = 1, .list = globs};
+	shared.model_index = index = model_index_make(&settings);
+	shared.settings = &settings;
+	shared.endpoints = nullptr;
+	first->shared = &shared;
+	ask(key, body);
+	first->shared = present.shared;
+	pass_ms(0);
+	calls.worker.snapshot = &present;
+	assert_waits(model_count ? CALL_QUEUE : CALL_GUARD);
+	pass_ms(model_count ? 60000 : 50);
+	serve(0);
+	assert_went(model_count ? CALL_QUEUE : CALL_GUARD, CALL_USER);
+	fixture_settle();
+	assert_int_equal(present.users, 0);
+	calls.worker.snapshot = first;
+	model_index_free(index);
+}
+
+SPEC(a_call_that_has_waited_starts_again_after_a_reload)
+{
+	ask("once", CHAT("solo"));
+	pass_ms(0);
+	serve(0);
+	ask_before_reload("once", CHAT("solo"), calls.worker.snapshot->shared->settings->model_count);
+}
+
+SPEC(so_does_one_that_has_waited_for_its_model)
+{
+	ask_before_reload("free", CHAT("solo"), 0);
+}
+
 int queue_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(a_call_waits_at_its_own_limit, WAITING),
+		TEST_WITH(a_call_that_has_waited_starts_again_after_a_reload, WAITING),
+		TEST(so_does_one_that_has_waited_for_its_model),
 		TEST_WITH(a_call_is_counted_as_waiting_while_it_tries, WAITING),
 		TEST_WITH(a_call_gives_its_money_back_while_it_waits_at_a_credential, WAITING),
 		TEST_WITH(a_client_may_leave_while_its_call_waits, WAITING),

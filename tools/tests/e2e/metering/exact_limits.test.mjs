@@ -348,6 +348,19 @@ const late = {
     assert.equal((await world.calls[2]).headers["x-gateway-decision"], ASTRA);
   },
 
+  async "such a stream is read again under a new cache and new guardrails"(world) {
+    await world.openAccount(ofKey(4));
+    for (const turn of [codex(10), codex(300), claudeCode(300)]) await sendTogether(world, 1, () => turn);
+    await world.pass(65, 2);
+    await world.admin("PATCH", `keys/${world.keyId}`, {
+      cache: { cache_enabled: true },
+      guardrails: { pii_detection_enabled: true, pii_action: "mask" },
+    });
+    await assertServed(world, 4);
+    for (const call of world.calls.slice(1))
+      assert.match((await call).text, /^: keep-alive\n\n.*(message_stop|response.completed)/s);
+  },
+
   async "after 45 s a tool or a batch is told to retry, and counts as refused once"(world) {
     const { answers } = await callBesideStream(world, { key: { budget: { weekly_usd: 1 } } }, ["mcp", "http", "batch"]);
     await until(() => world.pass(46, 0).then(() => Promise.race([answers, sleep(1000)])), "the tools are refused");
