@@ -41,7 +41,6 @@ enum kv_sizes {
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
 	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for it. */
 	BURST_BYTES = 256 << 10,
-	BURST_PERIOD_US = 4000,
 };
 
 /* Under a lower memory limit, the cache and the write buffers shrink with it. */
@@ -93,7 +92,6 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
 	unsigned shift = cgroup_memory_shift(cgroup_read_own(), AMPLE_MEMORY_BYTES);
 	rocksdb_cache_t *cache = make_cache(CACHE_BYTES >> shift);
-	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, BURST_PERIOD_US, 10);
 
 	rocksdb_options_set_create_if_missing(options, 1);
 	rocksdb_options_set_create_missing_column_families(options, 1);
@@ -118,7 +116,7 @@ static rocksdb_options_t *make_options(void)
 	 */
 	kv_log_none(options);
 	rocksdb_options_set_stats_dump_period_sec(options, 0);
-	rocksdb_options_set_ratelimiter(options, limiter);
+	kv_flushes_pace(options, COMPACTION_BYTES_A_SECOND, BURST_BYTES);
 	rocksdb_options_set_writable_file_max_buffer_size(options, BURST_BYTES);
 	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
@@ -127,7 +125,6 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_options_set_block_based_table_factory(options, table);
 	rocksdb_block_based_options_destroy(table);
 	rocksdb_cache_destroy(cache);
-	rocksdb_ratelimiter_destroy(limiter);
 	return options;
 }
 
