@@ -336,11 +336,9 @@ static void on_stored(struct tenancy_ask *ask)
 		if (!request->gone)
 			page_refuse_ask(request, ask);
 		request_release(request);
-	} else if (reset->operation == RELEASE_WORKSPACE) {
-		limit_release_all_start(&reset->limit, worker->limits->book, worker->shard,
-			worker->services->tenancy_thread, worker->services->store);
 	} else {
-		limit_reset_start(&reset->limit, worker->limits->book, worker->shard, worker->services->tenancy_thread);
+		limit_reset_start(&reset->limit, worker->limits->book, worker->shard, worker->services->tenancy_thread,
+			worker->services->store);
 	}
 }
 

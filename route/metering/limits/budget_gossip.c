@@ -223,7 +223,7 @@ void budget_gossip_reset(struct limit_reset *reset)
 		answer_reset(reset);
 		return;
 	}
-	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
+	trie_for_each (at, releases)
 		reset->applied &= write_reset(book, at->value, 0) != 0;
 	reset->seq = write_reset(book, &reset->forgiven,
 		reset->forgiven.part < BUDGET_PART_RELEASES && !reset->is_joined ? all.round + 1 : 0);

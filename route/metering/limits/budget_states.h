@@ -76,6 +76,7 @@ struct record budget_reset_record(const struct budget_reset *reset, char id[stat
 	char bytes[static BUDGET_RESET_BYTES]);
 struct budget_reset budget_release_of(const struct budget_meter *meter, enum budget_window window, uint32_t moment);
 struct budget_reset balance_release_of(const struct limit_book *book, struct balance_meter *balance);
+void limit_store_releases(struct letter *message);                     /* release_all.c, on the tenancy's thread */
 void limit_reset_apply(struct limit_reset *reset, struct shard *from); /* once its records are stored */
 
 bool budget_reset_replaces(const struct budget_reset *reset, const struct budget_reset *known); /* of the same part */

@@ -44,7 +44,7 @@ static void follow_clock(struct limit_book *book, const struct settings *setting
 	if (expected_ns / LIMIT_DAY_NS == day ||
 		MAX(expected_ns, now.wall_ns) - MIN(expected_ns, now.wall_ns) < CLOCK_STEP_NS)
 		return;
-	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+	trie_for_each (at, &book->entries) {
 		struct limit_entry *entry = at->value;
 
 		if (entry->budget)

@@ -76,7 +76,7 @@ static bool find_releases(struct limit_reset *reset)
 	for (enum limit_place place = 0; place < LIMIT_PLACES; place++)
 		if (!add_entries(releases, reset, place))
 			return false;
-	for (const struct trie_entry *at = trie_first(leftovers); at; at = trie_after(leftovers, at->name)) {
+	trie_for_each (at, leftovers) {
 		const struct user_leftover *leftover = at->value;
 
 		if (leftover->workspace == tag && !add_meter(releases, leftover->meter, reset->all.moment))
@@ -96,7 +96,7 @@ static void on_stored(struct records_write *write)
 		limit_reset_reply(reset);
 }
 
-static void store_releases(struct letter *message)
+void limit_store_releases(struct letter *message)
 {
 	struct limit_reset *reset = container_of(message, struct limit_reset, message);
 	const struct trie *releases = &reset->all.releases;
@@ -110,19 +110,9 @@ static void store_releases(struct letter *message)
 		return;
 	}
 	records[count++] = reset->record;
-	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
+	trie_for_each (at, releases)
 		records[count++] = ((const struct release *)at->value)->record;
 	reset->all.write =
 		(struct records_write){.shard = reset->thread, .done = on_stored, .records = records, .count = count};
 	records_write_start(reset->all.store, &reset->all.write);
-}
-
-void limit_release_all_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
-	struct shard *tenancy_thread, struct store *store)
-{
-	reset->book = book;
-	reset->shard = shard;
-	reset->thread = tenancy_thread;
-	reset->all.store = store;
-	shard_send(tenancy_thread, &reset->message, store_releases, shard);
 }

@@ -120,7 +120,7 @@ static void apply(struct letter *message)
 
 	assert_on_shard(reset->thread);
 	reset->applied = budget_states_take_reset(reset->book, &reset->forgiven);
-	for (const struct trie_entry *at = trie_first(releases); at; at = trie_after(releases, at->name))
+	trie_for_each (at, releases)
 		reset->applied &= budget_states_take_reset(reset->book, at->value);
 	if (CONFIG(CLUSTER) && reset->book->cluster)
 		budget_gossip_reset(reset);
@@ -135,11 +135,15 @@ void limit_reset_apply(struct limit_reset *reset, struct shard *from)
 	shard_send(reset->thread, &reset->message, apply, from);
 }
 
-void limit_reset_start(
-	struct limit_reset *reset, struct limit_book *book, struct shard *shard, struct shard *tenancy_thread)
+void limit_reset_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
+	struct shard *tenancy_thread, struct store *store)
 {
 	reset->book = book;
 	reset->shard = shard;
 	reset->thread = tenancy_thread;
-	limit_reset_apply(reset, shard);
+	reset->all.store = store;
+	if (reset->all.workspace)
+		shard_send(tenancy_thread, &reset->message, limit_store_releases, shard);
+	else
+		limit_reset_apply(reset, shard);
 }

@@ -50,7 +50,7 @@ struct limit_reset {
 	struct record record; /* to be durable before limit_reset_start() */
 	void (*done)(struct limit_reset *reset);
 	bool applied;          /* false: memory or the store has failed, so at most a restart applies it */
-	size_t released_count; /* by limit_release_all_start(): the windows and balances that held something */
+	size_t released_count; /* of a whole workspace: the windows and balances that held something */
 	char *unconfirmed;     /* as route/cluster/confirmation.h lists them, for done() to free; NULL: no cluster */
 	/* The rest is private. */
 	bool is_joined; /* a user's other ids have a part in what is forgiven */
@@ -81,19 +81,14 @@ void limit_release_prepare_balance(
 
 /*
  * Applies a prepared reset. done() runs on `shard` once the reset holds here, and a cluster's other nodes have it or
- * have had a second.
+ * have had a second. The release of a whole workspace first stores its records itself.
  */
-void limit_reset_start(
-	struct limit_reset *reset, struct limit_book *book, struct shard *shard, struct shard *tenancy_thread);
+void limit_reset_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
+	struct shard *tenancy_thread, struct store *store);
 
-/*
- * These prepare and start the release of all of a workspace's unaccounted money. The second stores the records itself.
- * The workspace's id must live until done().
- */
+/* For the release of all of a workspace's unaccounted money. The workspace's id must live until done(). */
 void limit_release_all_prepare(
 	struct limit_reset *reset, const struct limit_book *book, const char *workspace, uint64_t wall_ns);
-void limit_release_all_start(struct limit_reset *reset, struct limit_book *book, struct shard *shard,
-	struct shard *tenancy_thread, struct store *store);
 
 /*
  * Returns the current time in Unix seconds, or that of the latest release of a whole workspace if that is later. The

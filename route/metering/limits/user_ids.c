@@ -201,8 +201,7 @@ bool limit_link_user(const struct limit_binder *binder, const char *id, const ch
 		return false;
 	if (!binder->store || !binder->book->shards[0] || strcmp(id, user) == 0) /* A start has no meters yet. */
 		return true;
-	for (const struct trie_entry *at = trie_after(subjects, prefix); at && slice_starts_with(at->name, prefix);
-		at = trie_after(subjects, at->name))
+	trie_for_each_under (at, subjects, prefix)
 		if (!take_over_spend(binder, ((const struct limit_subject *)at->value)->workspace, id, user))
 			return false;
 	return true;

@@ -300,10 +300,8 @@ bool auto_takes_fallback(const struct model_call *call, const struct model_setti
 	for (unsigned i = 0; i < choice->ranked_count; i++)
 		if (choice->ranked[i].model == model && choice->ranked[i].leads_to_fallbacks)
 			return false; /* it has been judged */
-	for (unsigned i = 0; i < call->plan.candidate_count; i++)
-		if (call->plan.candidates[i].model == model)
-			return false;
-	return !choice->quality_asked || model->quality_milli >= choice->quality_milli;
+	return !plan_has_model(&call->plan, model) &&
+	       (!choice->quality_asked || model->quality_milli >= choice->quality_milli);
 }
 
 /* ---- the receipt ---- */

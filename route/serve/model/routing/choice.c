@@ -10,7 +10,6 @@
 #include "core/clock.h"
 #include "route/routing/auto/rank.h"
 #include "route/routing/auto/rules.h"
-#include "route/routing/deployments/sticky.h"
 
 #include <endian.h>
 #include <math.h>
@@ -186,8 +185,7 @@ static uint32_t find_place(struct model_call *call)
 		call->inputs.assumed = true;
 		return place_of(call, slice_of(&call->request->id, sizeof(call->request->id)));
 	}
-	conversation = htole64(
-		sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id));
+	conversation = htole64(stay_conversation_of(call));
 	return place_of(call, slice_of(&conversation, sizeof(conversation)));
 }
 

@@ -59,7 +59,7 @@ static enum call_step add_recalled_chain(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
-static bool has_candidate(const struct plan *plan, const struct model_settings *model)
+bool plan_has_model(const struct plan *plan, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < plan->candidate_count; i++)
 		if (plan->candidates[i].model == model)
@@ -72,7 +72,7 @@ static void add_fallback(struct model_call *call, const struct plan_request *wan
 {
 	if (!model || (call->choice.automatic && !auto_takes_fallback(call, model)))
 		return;
-	if (call->choice.is_share && has_candidate(&call->plan, model)) /* the two may be each other's fallback */
+	if (call->choice.is_share && plan_has_model(&call->plan, model)) /* the two may be each other's fallback */
 		return;
 	if (call_may_use(call, model))
 		plan_model(&call->plan, wanted, model);
@@ -100,7 +100,7 @@ static const struct model_settings *add_asked(struct model_call *call, const str
 		return NULL;
 	if (plan->candidate_count > PLAN_CANDIDATES_MAX / 2)
 		plan->candidate_count = PLAN_CANDIDATES_MAX / 2;
-	if (!has_candidate(plan, asked))
+	if (!plan_has_model(plan, asked))
 		plan_model(plan, wanted, asked);
 	return asked;
 }

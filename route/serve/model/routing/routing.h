@@ -34,6 +34,7 @@ enum call_step plan_fallbacks(struct model_call *call, const struct plan_request
  * still to be tried, it costs that one no attempt, and does not end the call even if it is final.
  */
 void plan_leave_share(struct model_call *call, const struct candidate *failed, bool is_final);
+bool plan_has_model(const struct plan *plan, const struct model_settings *model);
 void plan_failover(struct model_call *call, const struct plan_request *wanted);
 
 /* stay.c */
