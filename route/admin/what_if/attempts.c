@@ -1,6 +1,7 @@
 /* A replay's attempts: a deployment fails if it failed that call in the past, and otherwise serves it. */
 #include "route/admin/what_if/replay.h"
 
+#include "route/serve/model/billing/booking.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/model/replay/levels.h"
 #include "route/serve/model/replay/recall.h"
@@ -318,12 +319,21 @@ static bool was_made(const struct trial *trial, uint64_t deployment)
 	return trial->repeats;
 }
 
+/*
+ * The past call may have held less than the replay does, since an exact limit keeps money for a failed attempt. So where a
+ * budget refused the attempt, the replay gives back what it holds, and asks for the whole price.
+ */
 static bool fits_budgets(struct trial *trial, const struct candidate *candidate)
 {
 	struct model_call *call = trial->call;
+	const uint64_t name = plan_attempt_name(candidate);
+	struct lines lines;
 
-	if (was_made(trial, plan_attempt_name(candidate)))
+	if (was_made(trial, name))
 		return budget_admit(call, candidate) == ADMITTED;
+	lines = lines_of(&trial->replay->meters, call, call->base.limits.key.subject, name);
+	if (trial->latest && lines_find_notes(&lines) && !booking_move(call, candidate))
+		return false;
 	return ask(trial, candidate, call->base.limits.key.subject, budget_admit);
 }
 

@@ -211,11 +211,19 @@ void levels_note_extension(struct model_call *call, uint64_t attempt)
 	note_skipped(call, call->limits.extension.nusd, call->limits.extension.balance_nusd, attempt);
 }
 
+/* A failed attempt takes its money along, so a call may end with less than it was admitted with. */
+static int64_t granted_nusd(const struct limit_request *key)
+{
+	const struct limit_price *price = &key->ask.prices[key->answer.chosen];
+
+	return price->allowance ? key->ask.nusd : MAX(key->ask.nusd, price->nusd);
+}
+
 static __attribute__((noinline)) void note_granted(struct model_call *call)
 {
 	const struct limit_ask *ask = &call->base.limits.key.ask;
 	const struct usage *used = &call->base.charge.usage;
-	const struct room room = {ask->nusd, INT64_MAX};
+	const struct room room = {granted_nusd(&call->base.limits.key), INT64_MAX};
 	unsigned chosen = call->base.limits.key.answer.chosen;
 	uint64_t wanted_tokens = MAX(ask->prices[chosen].tokens, used->prompt_tokens + used->completion_tokens);
 
@@ -271,7 +279,7 @@ void levels_note_money(struct model_call *call)
 		note_refused(call);
 	else if (call->base.limits.key_claim && !key->answer.admitted)
 		inputs_mark(&call->inputs, INPUT_RATES_FIRST);
-	else if (key->answer.chosen || key->ask.hosted || !are_budgets_ample(key->subject, key->ask.nusd))
+	else if (key->answer.chosen || key->ask.hosted || !are_budgets_ample(key->subject, granted_nusd(key)))
 		note_granted(call);
 }
 
