@@ -130,7 +130,7 @@ bool user_join_accounts(const struct limit_binding *b, const struct limit_entry 
 
 	*(char *)mempcpy(user, name.data, name.size) = '\0';
 	for (uint64_t account; user_next_account(&walk, meter->match, &account);) {
-		if (!budget_states_join(b->book, meter, account, &other))
+		if (!user_leftover_bind(b, account) || !budget_states_join(b->book, meter, account, &other))
 			return false;
 		if (!other || !other->kept || !meter->kept ||
 			!budget_pass_lost(other, meter, budget_moment(clock_wall_ns())))

@@ -86,6 +86,13 @@ bool user_leftovers_bind(const struct limit_binding *b)
 	return true;
 }
 
+bool user_leftover_bind(const struct limit_binding *b, uint64_t name)
+{
+	struct user_leftover *leftover = trie_get(&b->book->user_spend.leftovers, KEY_OF(name));
+
+	return !leftover || !leftover->workspace || leftover->meter || make_meter(b, leftover);
+}
+
 bool user_has_leftover(const struct limit_book *book, uint64_t name)
 {
 	return trie_get(&book->user_spend.leftovers, KEY_OF(name));

@@ -110,7 +110,8 @@ const char *user_of_id(const struct limit_book *book, const char *id, char memor
 uint32_t limit_workspace_tag(const char *workspace); /* never 0 */
 uint32_t limit_workspace_tag_of(uint64_t hash);      /* from escrow_workspace_hash() */
 bool user_leftovers_load(struct limit_book *book, const struct store *store);
-bool user_leftovers_bind(const struct limit_binding *binding); /* those of its workspace get meters */
+bool user_leftovers_bind(const struct limit_binding *binding);               /* those of its workspace get meters */
+bool user_leftover_bind(const struct limit_binding *binding, uint64_t name); /* this one does, if there is one */
 bool user_has_leftover(const struct limit_book *book, uint64_t name);
 struct budget_meter *user_leftover_take(struct limit_book *book, uint64_t name); /* NULL: it has no meter */
 

@@ -66,6 +66,7 @@ const linkedAfterCrash = (build, options) =>
 
 const calls = {
   "unaccounted money follows a link between a person's ids": ({ build }) => linkedAfterCrash(build, ALONE),
+  "it follows the link at a cluster's node too": ({ build }) => linkedAfterCrash(build, { nodes: 1 }),
 
   "a balance keeps what a crash cut off, until it is released": ({ build }) =>
     withExactMoney(build, ALONE, async ({ nodes: [node] }, provider) => {
