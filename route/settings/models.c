@@ -5,6 +5,7 @@
 #include "route/providers/dialects/dialect.h"
 #include "route/settings/catalog.h"
 #include "route/settings/meaning.h"
+#include "route/settings/model_index.h"
 #include "route/settings/price_review.h"
 #include "route/settings/price_update.h"
 #include "route/settings/relatives.h"
@@ -264,7 +265,7 @@ static void check_public_name(
 
 	for (const struct model_settings *other = settings->models; other < settings->models + settings->model_count;
 		other++)
-		taken |= other != model && settings_model_is_called(other, name);
+		taken |= other != model && model_is_called(other, name);
 	if (taken)
 		settings_error(load, node, "public_name",
 			"\"%s\" is reserved or names another model (expected a name of its own)", name);

@@ -55,6 +55,4 @@ static inline bool is_wildcard(const char *name)
 	return slice_ends_with(slice_of_string(name), SLICE("*"));
 }
 
-bool settings_model_is_called(const struct model_settings *model, const char *name); /* id, alias or public name */
-
 #endif

@@ -4,6 +4,7 @@
  */
 
 #include "route/providers/catalog/model_names.h"
+#include "route/settings/model_index.h"
 #include "route/settings/models.h"
 #include "route/settings/text.h"
 
@@ -42,12 +43,6 @@ static void append(struct expansion *expansion, const struct model_settings *mod
 	list->count++;
 }
 
-bool settings_model_is_called(const struct model_settings *model, const char *name)
-{
-	return strings_contain(&model->aliases, name) || (model->id && strcmp(model->id, name) == 0) ||
-	       (model->public_name && strcmp(model->public_name, name) == 0);
-}
-
 static bool is_free_id(const struct expansion *expansion, const char *id)
 {
 	const struct settings *declared = expansion->load->settings;
@@ -55,10 +50,10 @@ static bool is_free_id(const struct expansion *expansion, const char *id)
 	if (!check_model_id(slice_of_string(id)) || strcmp(id, "auto") == 0 || strncmp(id, "pr/", 3) == 0)
 		return false;
 	for (unsigned i = 0; i < declared->model_count; i++)
-		if (settings_model_is_called(&declared->models[i], id))
+		if (model_is_called(&declared->models[i], id))
 			return false;
 	for (const struct config_entry *entry = expansion->list.first; entry; entry = entry->next)
-		if (settings_model_is_called(model_of(entry), id))
+		if (model_is_called(model_of(entry), id))
 			return false;
 	return true;
 }
@@ -79,17 +74,6 @@ static char *fill_star(struct config_memory *memory, const char *pattern, struct
 	return name;
 }
 
-/* A wildcard may fall back to one of its own models, which must not fall back to itself. */
-static struct strings without(struct config_memory *memory, const struct strings *names, const char *name)
-{
-	struct strings rest = {.list = config_alloc(memory, names->count, sizeof(*rest.list))};
-
-	for (unsigned i = 0; rest.list && i < names->count; i++)
-		if (strcmp(names->list[i], name) != 0)
-			rest.list[rest.count++] = names->list[i];
-	return rest;
-}
-
 static void add_model(struct expansion *expansion, const char *id, struct slice rest)
 {
 	const struct model_settings *wildcard = expansion->wildcard;
@@ -98,7 +82,6 @@ static void add_model(struct expansion *expansion, const char *id, struct slice 
 
 	model.id = config_copy(memory, slice_of_string(id));
 	model.from_wildcard = model.guessed = true; /* until offer_listed() knows better */
-	model.fallback = without(memory, &wildcard->fallback, id);
 	model.deployments = config_alloc(memory, model.deployment_count, sizeof(*model.deployments));
 	if (memory->failed)
 		return;
@@ -212,7 +195,7 @@ static void hide_guesses(struct expansion *expansion)
 			container_of(entry, struct listed, entry)->model.unlisted = model_of(entry)->guessed;
 }
 
-/* Notes each form in which a request may name the wildcard's models: see route/routing/deployments/model_index.c. */
+/* Notes each form in which a request may name the wildcard's models: see model_index.c. */
 static void note_listable_names(struct expansion *expansion, const struct provider_settings *provider)
 {
 	struct config_memory *memory = expansion->load->walk.memory;
