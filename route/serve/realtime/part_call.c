@@ -4,6 +4,7 @@
 #include "route/serve/call/guard.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 static enum call_step find_model(struct call *base)
 {
@@ -77,6 +78,8 @@ static enum call_step settle(struct call *base)
 		return CALL_ANSWER;
 	call->began = true;
 	realtime_charge(base, call->model, part);
+	if (part->usage.estimated && !realtime_estimates(base, base->limits.key.ask.hosted))
+		base->charge.unaccounted_nusd = MAX(base->limits.key.ask.nusd - base->charge.cost.total_nusd, 0);
 	return CALL_NEXT;
 }
 

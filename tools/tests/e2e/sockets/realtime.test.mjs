@@ -305,6 +305,18 @@ const tests = {
     assert.deepEqual([tokens.estimated, tokens.completion], [true, 20 + 4]); // a second of audio, and its transcript
   },
 
+  async "an exact limit keeps the rest of such a response's reservation"(world) {
+    const { id, socket, session } = await open(world, { budget: { daily_usd: 100 } }),
+      row = async () => (await admin(world, "GET", "/admin/budgets")).json.data.find((each) => each.id === id);
+    session.holds = true;
+    await answer(socket, CREATE, "response.output_audio_transcript.delta");
+    const reservedUsd = (await row()).reserved_usd;
+    session.socket.terminate();
+    const takenUsd = (await spentUsd(world, id)) + (await row()).unaccounted_usd,
+      { unaccounted_usd: heldUsd } = await row();
+    assert.ok(heldUsd > 0 && takenUsd <= reservedUsd + 1e-9, `${heldUsd} and ${takenUsd} of ${reservedUsd}`);
+  },
+
   async "a provider that ignores the cancel is not waited for"(world) {
     const { socket, session, receipts } = await open(world);
     session.holds = session.deaf = true;
