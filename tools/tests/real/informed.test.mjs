@@ -1,5 +1,5 @@
 // What Claude Code after /login, and Codex with its catalog, know of their models and budgets. The gateway has the file
-// that `tollgate init` writes, with an issuer, served settings, a fallback and the manual's provider for ChatGPT.
+// that `tollgate init` writes, with an issuer, a fallback and the manual's provider for ChatGPT.
 import "./isolation.mjs";
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -133,8 +133,7 @@ async function configure(world) {
       .replace(/master_key: .*/, `master_key: ${MASTER_KEY}`)
       .replaceAll(/\$\{\w+_API_KEY\}/g, "made-up")
       .replace("providers:\n", `$&${chatgpt.replace("https://chatgpt.com", provider.url)}`)
-      .replace(/^models:\n( {2}- .*\n)+/m, `$&${opus}${itsModels}`) +
-    yamlOf({ teams: [{ id: "web" }], identity, agents: { claude_code: { promptCacheTtl: "1h" } } })
+      .replace(/^models:\n( {2}- .*\n)+/m, `$&${opus}${itsModels}`) + yamlOf({ teams: [{ id: "web" }], identity })
   );
 }
 
@@ -142,7 +141,7 @@ async function open(build) {
   const world = await openGateway(build, configure),
     home = fs.mkdtempSync(`${fs.realpathSync(`${build}/real`)}/home-`);
   const projects = { [`${home}/work`]: { hasTrustDialogAccepted: true } },
-    managed = { forceLoginMethod: "gateway", forceLoginGatewayUrl: world.base };
+    managed = { forceLoginMethod: "gateway", forceLoginGatewayUrl: world.base, permissions: { deny: ["Write"] } };
   write(`${home}/.bashrc`, "PS1='ready> '\n");
   write(`${home}/work/README`, "");
   write(`${home}/.claude.json`, JSON.stringify({ hasCompletedOnboarding: true, projects }));
@@ -241,6 +240,8 @@ const tests = {
       terminal.press("Enter");
       await terminal.shows(new RegExp(`used its fallback openai/${GPT}`));
       assert.ok(fs.existsSync(`${world.home}/work/RAN`), terminal.screen());
+      const tools = world.calls.findLast(({ body }) => body.tools?.length).body.tools.map(({ name }) => name);
+      assert.deepEqual([tools.includes("Edit"), tools.includes("Write")], [true, false], "the machine's rule holds");
     }).finally(() => (world.isDown = false));
   },
 

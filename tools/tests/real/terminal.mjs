@@ -41,7 +41,10 @@ export function openTerminal(build, home, shell) {
     },
     screen,
     press: (key) => tmux(["send-keys", key]),
-    keep: (name) => fs.writeFileSync(`${build}/screenshots/${name}.txt`, screen()),
+    keep(name) {
+      fs.mkdirSync(`${build}/screenshots`, { recursive: true });
+      fs.writeFileSync(`${build}/screenshots/${name}.txt`, screen());
+    },
     close: () => tmux(["kill-server"]),
   };
 }

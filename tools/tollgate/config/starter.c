@@ -267,6 +267,11 @@ int starter_write(const struct starter *starter, struct text *yaml)
 		add(yaml, "\n# After SIGTERM, /readyz fails this long before calls are refused, so a balancer can "
 			  "react.\n"
 			  "drain_announce_ms: 5000\n");
+	if (starter->is_file && !has_top_level(text_slice(yaml), SLICE("agents")))
+		add(yaml,
+			"\n# Claude Code fetches these settings after /login, with a hook that names a fallback that has\n"
+			"# answered. `merge` keeps the rules of each machine's managed-settings.json.\n"
+			"agents:\n  claude_code:\n    managedSourcesBehavior: merge\n");
 	add_drain_timeout(starter, yaml);
 	return rc;
 }

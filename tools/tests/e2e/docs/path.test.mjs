@@ -1,4 +1,4 @@
-// The manual's path, page after page on one installation, with the pages' own commands and outputs. A block of YAML is added to the file.
+// The manual's path, page after page on one installation, with the pages' own commands and outputs. A block of YAML is added to the file, or replaces its section.
 // Only the addresses differ: each host is a folder, and the provider and the issuer are simulated.
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -80,7 +80,9 @@ class Installation {
       .replace(/issuer: \S+/, `issuer: ${this.issuer}`)
       .replace(/(\w+)\.internal:7946/g, (_, name) => this.hosts[name].gossip)
       .replace(/^cluster:\n/, 'cluster:\n  node: "${NODE}"\n  bind: "${GOSSIP}"\n');
-    fs.appendFileSync(this.user.at("gw1/tollgate.yaml"), text);
+    const file = this.user.read("gw1/tollgate.yaml"),
+      ownSection = new RegExp(`^${text.match(/^\w+:/m)[0]}\n( .*\n)+`, "m");
+    fs.writeFileSync(this.user.at("gw1/tollgate.yaml"), file.replace(ownSection, "") + text);
   }
 
   async onTerminal(script) {
