@@ -94,6 +94,10 @@ static void add_model(struct expansion *expansion, const char *id, struct slice 
 	/* A name that the provider cannot have stays known, since a fallback, a rule or a caller may use it. */
 	model.unlisted =
 		!model_name_is_callable(expansion->provider, slice_of_string(model.deployments[0].upstream_model));
+	/* The price 0 stands for one's own machine. A cloud's model would escape every budget with it. */
+	if (!model.price.input_pusd && !model.price.output_pusd &&
+		model_name_is_remote(expansion->provider, model.deployments[0].upstream_model))
+		model.price = (struct price_settings){};
 	append(expansion, &model);
 	expansion->room--;
 }

@@ -102,6 +102,11 @@ bool model_name_is_callable(const struct provider_settings *provider, struct sli
 	return slice_starts_with(slice_after(id, vendor_bytes), SLICE(".")) && (!is_mantle || id.size == name.size);
 }
 
+bool model_name_is_remote(const struct provider_settings *provider, const char *name)
+{
+	return strcmp(provider->kind->name, "ollama") == 0 && model_patterns_match("*:cloud *:*-cloud", name);
+}
+
 static bool is_special(char c)
 {
 	return c == '*' || c == '?' || c == '[' || c == '!';

@@ -28,6 +28,9 @@ bool model_patterns_match(const char *patterns, const char *name);
 /* False for a name that finds a price in the catalog, but that this provider cannot have. */
 bool model_name_is_callable(const struct provider_settings *provider, struct slice name);
 
+/* Whether a server of one's own passes the calls of this model on to its maker's cloud, which bills them. */
+bool model_name_is_remote(const struct provider_settings *provider, const char *name);
+
 /* Whether the pattern matches only itself. */
 bool model_pattern_is_name(struct slice pattern);
 
