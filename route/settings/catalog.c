@@ -111,6 +111,7 @@ static const struct schema_field fact_fields[] = {
 	TRAIT_FLAG(system_in_place, "It takes system messages in the middle of a conversation."),
 	TRAIT_FLAG(takes_cache_breakpoints, "It takes OpenAI's cache markers."),
 	TRAIT_FLAG(lacks_prompt_cache, "It has no prompt cache."),
+	TRAIT_FLAG(needs_cache_marks, "It caches only what `cache_control` marks."),
 	TRAIT_FLAG(reasons_beyond_limit, "A request's token limit does not cover its reasoning."),
 	TRAIT_FLAG(refuses_stop, "It rejects `stop`."),
 	TRAIT_FLAG(refuses_penalties, "It rejects penalties."),

@@ -135,7 +135,7 @@ void mock_bedrock_write(struct mock_connection *c)
 
 	text_literal(&t, "{\"metrics\":{\"latencyMs\":1},");
 	if (!r->plan.no_usage)
-		write_usage(&t, r, words);
+		write_usage(&t, r, words + r->plan.call_tokens);
 	text_literal(&t, "\"output\":{\"message\":{\"content\":[");
 	write_content(&t, r, words);
 	text_literal(&t, "],\"role\":\"assistant\"}},\"stopReason\":\"");

@@ -1,6 +1,9 @@
-/* Which tools a response calls. Like a real model, it calls only offered tools, and always a forced one. */
+/* Which tools a response calls. Like a real model, it calls only offered tools, and one that the server forces. */
+#include "tools/mockllm/makers.h"
 #include "tools/mockllm/mock.h"
 #include "tools/mockllm/select.h"
+
+constexpr uint32_t CALL_TOKENS = 9;
 
 struct tool_paths {
 	const char *offered, *forced, *named;
@@ -52,8 +55,11 @@ void mock_calls_choose(struct mock_request *r, const struct json_parser *p)
 	json_ref first = mock_find(p, 0, paths->offered), named = JSON_NONE, second;
 
 	if (first != JSON_NONE) {
-		named = mock_find(p, 0, paths->named);
-		r->forced = named != JSON_NONE || mock_find(p, 0, paths->forced) != JSON_NONE;
+		bool can_require = !r->maker || !r->maker->ignores_required;
+
+		if (!r->maker || !r->maker->ignores_name)
+			named = mock_find(p, 0, paths->named);
+		r->forced = named != JSON_NONE || (can_require && mock_find(p, 0, paths->forced) != JSON_NONE);
 	}
 	/* A model that must call some tool and wants to answer in JSON picks the tool for answers, the last one. */
 	if (r->forced && r->plan.json && named == JSON_NONE)
@@ -64,6 +70,8 @@ void mock_calls_choose(struct mock_request *r, const struct json_parser *p)
 	}
 	if (!r->plan.tool)
 		return;
+	if ((r->maker || r->plan.thinking) && !r->plan.call_tokens)
+		r->plan.call_tokens = CALL_TOKENS;
 	second = mock_select(p, 0, slice_of_string(paths->offered), &(struct mock_filter){is_other, &first});
 	take_name(r->tool_names[0], p, named != JSON_NONE ? named : first, SLICE("get_weather"));
 	take_name(r->tool_names[1], p, second, SLICE("get_time"));

@@ -55,11 +55,15 @@ static const char *arguments_of(const struct mock_request *r)
 	return r->plan.empty_input ? "{}" : "{\"city\":\"Bern\"}";
 }
 
+#define THOUGHT "{\"type\":\"thinking\",\"thinking\":\"I have to name lanes.\"}"
+
 static void write_message(struct text *t, const struct mock_request *r, uint32_t words)
 {
 	text_literal(t, "\"message\":{\"role\":\"assistant\"");
 	if (r->plan.tool) {
-		text_literal(t, ",\"tool_plan\":\"I will look.\",\"tool_calls\":[");
+		/* A model that reasons has no plan. */
+		text_string(t, r->plan.thinking ? ",\"content\":[" THOUGHT "]" : ",\"tool_plan\":\"I will look.\"");
+		text_literal(t, ",\"tool_calls\":[");
 		for (unsigned i = 0; i < (r->plan.parallel ? 2u : 1u); i++) {
 			text_string(t, i ? "," : "");
 			write_call(t, r, i, arguments_of(r));
@@ -69,7 +73,7 @@ static void write_message(struct text *t, const struct mock_request *r, uint32_t
 	}
 	text_literal(t, ",\"content\":[");
 	if (r->plan.thinking)
-		text_literal(t, "{\"type\":\"thinking\",\"thinking\":\"I have to name lanes.\"},");
+		text_literal(t, THOUGHT ",");
 	text_literal(t, "{\"type\":\"text\",\"text\":\"");
 	for (uint32_t i = 0; i < words; i++)
 		text_add(t, mock_say(r, 0, i));
@@ -197,17 +201,18 @@ void mock_cohere_begin(struct mock_connection *c)
 		"\"citations\":[]}}");
 	assert(!t.full);
 	add_event(c, "message-start", text_slice(&t));
-	if (r->plan.tool) {
+	if (r->plan.thinking) {
+		add_content(c, "content-start", 0, "\"type\":\"thinking\",\"thinking\":\"\"");
+		add_content(c, "content-delta", 0, "\"thinking\":\"I have to name lanes.\"");
+		add_content(c, "content-end", 0, NULL);
+	} else if (r->plan.tool) {
 		add_event(c, "tool-plan-delta", SLICE(",\"delta\":{\"message\":{\"tool_plan\":\"I will\"}}"));
 		add_event(c, "tool-plan-delta", SLICE(",\"delta\":{\"message\":{\"tool_plan\":\" look.\"}}"));
+	}
+	if (r->plan.tool) {
 		for (unsigned i = 0; i < (r->plan.parallel ? 2u : 1u); i++)
 			add_call(c, i);
 	} else {
-		if (r->plan.thinking) {
-			add_content(c, "content-start", 0, "\"type\":\"thinking\",\"thinking\":\"\"");
-			add_content(c, "content-delta", 0, "\"thinking\":\"I have to name lanes.\"");
-			add_content(c, "content-end", 0, NULL);
-		}
 		add_content(c, "content-start", text_index(r), "\"type\":\"text\",\"text\":\"\"");
 	}
 	mock_stream_fill(c);

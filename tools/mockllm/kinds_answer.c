@@ -118,7 +118,7 @@ static void write_message(struct text *t, const struct mock_request *r, unsigned
 		text_literal(t, "\":\"I have to name lanes.\",");
 	}
 	if (r->plan.tool) {
-		text_literal(t, "\"content\":\"\",");
+		text_string(t, parts ? "\"content\":[" THOUGHT_PART "]," : "\"content\":\"\",");
 		write_calls(t, r);
 	} else {
 		text_string(

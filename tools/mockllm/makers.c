@@ -5,8 +5,6 @@
 
 #include <assert.h>
 
-constexpr uint32_t CALL_TOKENS = 9;
-
 #define THINKING_DISABLED "thinking.?type=disabled"
 #define EFFORT_NONE "?reasoning_effort=none"
 #define TEMPLATE_OFF "chat_template_kwargs.?enable_thinking=false"
@@ -35,8 +33,10 @@ static const struct mock_rule zai_rules[] = {
 
 static const struct mock_rule moonshot_rules[] = {
 	{THINKING_DISABLED, .models = "kimi-k2.7|kimi-k3", .says = "invalid thinking: only type=enabled is allowed"},
-	{"tool_choice", is_forced, .models = "kimi-k2.", .unless = THINKING_DISABLED,
+	{"tool_choice.function", .models = "kimi-k", .unless = THINKING_DISABLED,
 		.says = "tool_choice 'specified' is incompatible with thinking enabled"},
+	{"?tool_choice=required", .models = "kimi-k2.", .unless = THINKING_DISABLED,
+		.says = "tool_choice 'required' is incompatible with thinking enabled"},
 	{},
 };
 
@@ -63,12 +63,13 @@ static const struct mock_rule openrouter_rules[] = {
 };
 
 #define ERROR(message, type, code) "{'error':{'message':'" message "','type':'" type "','code':" code "}}"
+#define IGNORES_CHOICE .ignores_name = true, .ignores_required = true
 
 static const struct mock_maker makers[] = {
 	{"/deepseek", deepseek_rules, .off = THINKING_DISABLED, .gives_up = "insufficient_system_resource",
 		.cached = "prompt_cache_hit_tokens",
 		.spent = {402, ERROR("Insufficient Balance", "unknown_error", "'invalid_request_error'")}},
-	{"/zai", zai_rules, .off = THINKING_DISABLED, .gives_up = "network_error",
+	{"/zai", zai_rules, .off = THINKING_DISABLED, .gives_up = "network_error", IGNORES_CHOICE,
 		.spent = {429, "{'error':{'code':'1113','message':'Insufficient balance or no resource package.'}}"},
 		.limited = {429, "{'error':{'code':'1302','message':'Rate limit reached for requests'}}"}},
 	{"/moonshot", moonshot_rules, .off = THINKING_DISABLED, .cached = "cached_tokens",
@@ -90,8 +91,8 @@ static const struct mock_maker makers[] = {
 	{"/cerebras", cerebras_rules, "reasoning", .off = EFFORT_NONE},
 	{"/sglang", .off = TEMPLATE_OFF, EFFORT_NONE, .gives_up = "abort"},
 	{"/vllm", .reasoning = "reasoning", TEMPLATE_OFF, EFFORT_NONE, .gives_up = "abort", .has_own_paths = true},
-	{"/llamacpp", .off = TEMPLATE_OFF, EFFORT_NONE, .has_own_paths = true},
-	{"/ollama", .reasoning = "reasoning", EFFORT_NONE, .has_own_paths = true},
+	{"/llamacpp", .off = TEMPLATE_OFF, EFFORT_NONE, .ignores_name = true, .has_own_paths = true},
+	{"/ollama", .reasoning = "reasoning", EFFORT_NONE, IGNORES_CHOICE, .has_own_paths = true},
 	{"/groq", .off = EFFORT_NONE, .has_own_paths = true},
 	{"/together", .off = "reasoning.?enabled=false", .has_own_paths = true},
 };
@@ -110,7 +111,7 @@ const struct mock_maker *mock_maker_take(struct slice *path)
 
 bool mock_caches_by_marks(const struct mock_request *r)
 {
-	return r->maker && r->maker->written && mock_model_is(r, "claude");
+	return r->maker && r->maker->written && mock_model_is(r, "claude|qwen3.6-plus|qwen3.6-flash");
 }
 
 bool mock_maker_stops_thinking(const struct mock_request *r, const struct json_parser *p)
@@ -126,8 +127,6 @@ void mock_maker_plan(struct mock_connection *c, const struct json_parser *p)
 	struct mock_request *r = &c->request;
 
 	r->plan.thinking &= !mock_maker_stops_thinking(r, p);
-	if (r->plan.tool && !r->plan.call_tokens)
-		r->plan.call_tokens = CALL_TOKENS;
 	if (mock_caches_by_marks(r) || (r->plan.cached && !c->mock->options->prompt_cache))
 		mock_prompt_cache_bill(c, p);
 	if (!r->maker->written)

@@ -22,7 +22,8 @@ struct mock_maker {
 	const char *cached;  /* the member of `usage` that has the cache's reads; nullptr: its details have them */
 	const char *written; /* the member of its details that has the cache's writes; nullptr: they cost nothing */
 	struct mock_maker_error spent, limited;
-	bool has_own_paths; /* kinds.h or engines.h reads its prefix */
+	bool ignores_name, ignores_required; /* in `tool_choice` */
+	bool has_own_paths;                  /* kinds.h or engines.h reads its prefix */
 };
 
 /* Finds the maker that the path begins with, and takes its prefix off. nullptr: there is none. */
@@ -37,6 +38,6 @@ void mock_maker_usage(struct text *t, const struct mock_request *r, uint32_t com
 const char *mock_reasoning_member(const struct mock_request *r);
 const char *mock_finish_reason(const struct mock_request *r, const char *usual);
 bool mock_maker_stops_thinking(const struct mock_request *r, const struct json_parser *p);
-bool mock_caches_by_marks(const struct mock_request *r); /* Claude behind a proxy */
+bool mock_caches_by_marks(const struct mock_request *r); /* Claude behind a proxy, and some of Qwen */
 
 #endif

@@ -50,7 +50,7 @@ static int read_blocks(const struct json_parser *p, struct chat *chat, struct ch
 			err = read_block(p, chat, answer, b);
 		}
 	}
-	if (searched && anthropic_has_paused(p, 0))
+	if (chat->search_form != CHAT_SEARCH_BY_BLOCKS && anthropic_has_paused(p, 0))
 		answer->finish = CHAT_FINISH_LENGTH;
 	return err;
 }

@@ -81,6 +81,7 @@ struct model_traits {
 	bool system_in_place;         /* Claude: takes the role "system" among the messages */
 	bool takes_cache_breakpoints; /* OpenAI's prompt_cache_breakpoint */
 	bool lacks_prompt_cache;      /* a Claude that this provider serves without one */
+	bool needs_cache_marks;       /* like Claude, it caches only up to a cache_control */
 	bool refuses_stop, refuses_penalties;
 	bool refuses_several_answers; /* n above 1 */
 	bool refuses_json_with_tools;
@@ -90,5 +91,10 @@ struct model_traits {
 	bool converse_refuses_cache_points;
 	bool converse_refuses_media_results; /* images and documents inside a tool's result */
 };
+
+static inline bool model_caches_by_marks(const struct model_traits *traits)
+{
+	return traits->vendor == VENDOR_ANTHROPIC || traits->needs_cache_marks;
+}
 
 #endif

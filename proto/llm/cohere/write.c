@@ -29,6 +29,16 @@ static void write_effort(struct chat *chat, struct text *t)
 	text_append(t, ",\"thinking\":{\"type\":\"enabled\",\"token_budget\":", tokens, "}");
 }
 
+static bool write_thought(struct text *t, const struct chat_part *part)
+{
+	if (part->kind != CHAT_THINKING)
+		return false;
+	text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
+	chat_write_string(t, part->text, part->escaped);
+	text_char(t, '}');
+	return true;
+}
+
 /* Tools are forced in capitals; that the model may choose is what it does unasked. */
 static const struct chat_openai_flavour cohere = {
 	.top_p = "p",
@@ -42,6 +52,8 @@ static const struct chat_openai_flavour cohere = {
 	.strict_tools = true,
 	.needs_parameters = true,
 	.omits_content = true,
+	.thinks_in_content = true,
+	.write_part = write_thought,
 	.write_format = write_format,
 	.write_effort = write_effort,
 };

@@ -43,8 +43,8 @@ static bool takes_marks(const struct fit *fit, bool on_tool)
 
 	if (fit->rules->cache_marks == FIT_MARKS_BREAKPOINTS)
 		return traits->takes_cache_breakpoints && !fit->target->old_version && !on_tool;
-	if (fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
-		return traits->vendor == VENDOR_ANTHROPIC && !(fit->refused_extras & FIT_EXTRA_MARKS);
+	if (fit->rules->cache_marks == FIT_MARKS_IN_CHATS)
+		return model_caches_by_marks(traits) && !(fit->refused_extras & FIT_EXTRA_MARKS);
 	if (fit->rules->cache_marks == FIT_MARKS_BY_VENDOR &&
 		(traits->lacks_prompt_cache || traits->converse_refuses_cache_points))
 		return false;
@@ -59,7 +59,7 @@ bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part)
 {
 	if (part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING)
 		return false;
-	if (fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
+	if (fit->rules->cache_marks == FIT_MARKS_IN_CHATS)
 		return part->kind != CHAT_TOOL_CALL;
 	if (fit->rules->cache_marks != FIT_MARKS_BY_VENDOR)
 		return true;
@@ -68,10 +68,12 @@ bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part)
 	return !part->citable;
 }
 
-/* Amazon's own models refuse a mark that names a lifetime. */
+/* Amazon's own models refuse a mark that names a lifetime, and Qwen has only one lifetime. */
 static void fit_lifetime(struct fit *fit, struct slice *mark)
 {
-	if (fit->target->traits.vendor != VENDOR_AMAZON || !mark->data || !has_lifetime(*mark))
+	const struct model_traits *traits = &fit->target->traits;
+
+	if ((traits->vendor != VENDOR_AMAZON && !traits->needs_cache_marks) || !mark->data || !has_lifetime(*mark))
 		return;
 	*mark = SLICE("{\"type\":\"ephemeral\"}");
 	fit_note(fit, SLICE("cache_control.ttl"));
@@ -115,6 +117,6 @@ void fit_cache_marks(struct fit *fit)
 	for (struct chat_message *message = chat->messages; message; message = message->next)
 		for (struct chat_part *part = message->parts.first; part; part = part->next)
 			fit_part(&marks, part);
-	if (marks.count && fit->rules->cache_marks == FIT_MARKS_FOR_CLAUDE)
+	if (marks.count && fit->rules->cache_marks == FIT_MARKS_IN_CHATS)
 		fit->sent_extras |= FIT_EXTRA_MARKS;
 }

@@ -1,6 +1,6 @@
 /*
  * Uses the provider's prompt cache for a conversation whose client does not: OpenAI gets a prompt_cache_key, and Claude
- * gets marks in up to four places, which is all that it takes:
+ * and Qwen get marks in up to four places, which is all that they take:
  *
  * - The last tool and the end of the system prompt. Other conversations share these, and they outlast a compaction.
  * - The end of the user's last turn, which the next request will read.
@@ -29,10 +29,9 @@ static bool may_be_cached(const struct fit *fit)
 static bool wants_marks(const struct fit *fit)
 {
 	enum fit_cache_marks marks = fit->rules->cache_marks;
-	bool is_claude = fit->target->traits.vendor == VENDOR_ANTHROPIC;
 
-	if (marks == FIT_MARKS_BY_VENDOR || marks == FIT_MARKS_FOR_CLAUDE)
-		return is_claude && may_be_cached(fit);
+	if (marks == FIT_MARKS_BY_VENDOR || marks == FIT_MARKS_IN_CHATS)
+		return model_caches_by_marks(&fit->target->traits) && may_be_cached(fit);
 	return marks == FIT_MARKS_BLOCKS && may_be_cached(fit);
 }
 
@@ -123,7 +122,7 @@ void fit_use_prompt_cache(struct fit *fit)
 		mark_chat(fit);
 }
 
-/* ---- Messages that pass untranslated ---- */
+/* ---- Messages and chat completions that pass untranslated ---- */
 
 /* Looks at each tool, message or block of the list, and at the blocks inside it. The parser bounds the depth. */
 static bool list_has_mark(const struct json_parser *p, json_ref list)
@@ -169,7 +168,7 @@ static void place_turns(struct passthrough *passthrough, json_ref messages)
 		struct slice role = chat_member_text(p, message, SLICE("role"));
 
 		answered |= slice_equal(role, SLICE("assistant"));
-		if (!slice_equal(role, SLICE("user")))
+		if (!slice_equal(role, SLICE("user")) && !slice_equal(role, SLICE("tool")))
 			continue;
 		if (answered)
 			places[FIT_PLACE_TURN_BEFORE] = places[FIT_PLACE_TURN];
@@ -187,15 +186,6 @@ static bool lacks_marks(const struct passthrough *passthrough, json_ref tools, j
 	       !list_has_mark(p, tools) && !list_has_mark(p, system) && !list_has_mark(p, messages);
 }
 
-struct slice fit_added_top_mark(struct passthrough *passthrough, json_ref tools, json_ref messages)
-{
-	if (json_member(passthrough->p, 0, SLICE("cache_control")) != JSON_NONE ||
-		!lacks_marks(passthrough, tools, JSON_NONE, messages))
-		return SLICE_NONE;
-	passthrough->fit->uses_prompt_cache = true;
-	return SLICE(MARK_MEMBER);
-}
-
 void fit_place_marks(struct passthrough *passthrough, json_ref tools, json_ref system, json_ref messages)
 {
 	const struct json_parser *p = passthrough->p;
@@ -203,6 +193,13 @@ void fit_place_marks(struct passthrough *passthrough, json_ref tools, json_ref s
 	if (!lacks_marks(passthrough, tools, system, messages))
 		return;
 	passthrough->adds_marks = true;
+	if (passthrough->api == API_CHAT_COMPLETIONS) { /* its tools take no mark, and its system prompt is a message */
+		json_ref first = chat_first(p, messages);
+
+		tools = system = JSON_NONE;
+		if (slice_equal(chat_member_text(p, first, SLICE("role")), SLICE("system")))
+			system = json_member(p, first, SLICE("content"));
+	}
 	for (json_ref tool = chat_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool))
 		if (fit_is_function(passthrough, tool) &&
 			!chat_is_true(p, json_member(p, tool, SLICE("defer_loading"))))

@@ -59,8 +59,10 @@ static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 		(fit_wants_reasoning(fit) || (!part->signature.size && part->text.size && returns_reasoning(fit))))
 		return true;
 	if (part->kind == CHAT_THINKING && !part->signature.size && fit->rules->takes_unsigned_thoughts &&
-		fit->target->traits.thinking != THINKING_NEVER)
+		fit->target->traits.thinking != THINKING_NEVER && !(fit->refused_extras & FIT_EXTRA_REASONING)) {
+		fit->sent_extras |= FIT_EXTRA_REASONING;
 		return true;
+	}
 	if (fit_takes_signature(fit, part->kind == CHAT_THINKING ? part->signature : part->text))
 		return true;
 	fit_note(fit, part->name.data ? part->name : SLICE("thinking"));

@@ -13,8 +13,8 @@
 #include "proto/llm/fit/restore.h"
 #include "proto/llm/fit/rules.h"
 
-/* What a kind is sent by its rules, although some of its models or servers refuse it. */
-enum fit_extra { FIT_EXTRA_MARKS = 1, FIT_EXTRA_REASONING = 2, FIT_EXTRA_SWITCH = 4 };
+/* What a kind is sent by its rules, although some of its models, servers or accounts refuse it. */
+enum fit_extra { FIT_EXTRA_MARKS = 1, FIT_EXTRA_REASONING = 2, FIT_EXTRA_SWITCH = 4, FIT_EXTRA_SEARCH = 8 };
 
 struct fit {
 	const struct fit_rules *rules;

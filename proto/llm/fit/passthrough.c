@@ -391,13 +391,9 @@ static bool edit_format(struct root *root)
 static void use_prompt_cache(struct root *root)
 {
 	struct passthrough *passthrough = &root->passthrough;
-	struct slice key = fit_added_cache_key(passthrough->fit), mark = SLICE_NONE;
+	struct slice key = fit_added_cache_key(passthrough->fit);
 
-	if (passthrough->fit->rules->marks_contents)
-		mark = fit_added_top_mark(passthrough, value_of(root, TOOLS), value_of(root, MESSAGES));
-	if (mark.data)
-		json_insert(root->edits, passthrough->p, 0, mark);
-	if (passthrough->api == API_MESSAGES)
+	if (passthrough->api == API_MESSAGES || passthrough->fit->rules->marks_contents)
 		fit_place_marks(passthrough, value_of(root, TOOLS), value_of(root, SYSTEM), value_of(root, MESSAGES));
 	else if (value_of(root, PROMPT_CACHE_KEY) != JSON_NONE)
 		edit(root, root->values[PROMPT_CACHE_KEY], key);

@@ -43,8 +43,6 @@ static inline bool fit_key_is(const struct passthrough *passthrough, json_ref me
 /* cache_auto.c: the first chooses the places, and the second marks a value that was mapped if it is one of them. */
 void fit_place_marks(struct passthrough *passthrough, json_ref tools, json_ref system, json_ref messages);
 struct slice fit_map_mark(struct passthrough *passthrough, json_ref value, struct slice mapped);
-/* The member with which a chat completion asks OpenRouter to mark its end. NULL data: it gets none. */
-struct slice fit_added_top_mark(struct passthrough *passthrough, json_ref tools, json_ref messages);
 
 bool fit_is_blank(const struct passthrough *passthrough, json_ref value);   /* passthrough_messages.c */
 bool fit_is_function(const struct passthrough *passthrough, json_ref tool); /* passthrough_tools.c */

@@ -72,8 +72,14 @@ static struct slice map_part(struct passthrough *passthrough, json_ref part)
 {
 	struct slice unseen = passthrough->fit->lacks_media ? map_unseen(passthrough, part) : FIT_SAME;
 
-	return unseen.data || !passthrough->fit->rules->message_fields ? unseen
-								       : fit_map(passthrough, part, map_part_member);
+	if (unseen.data || (!passthrough->fit->rules->message_fields && !passthrough->adds_marks))
+		return unseen;
+	return fit_map_mark(passthrough, part, fit_map(passthrough, part, map_part_member));
+}
+
+static bool maps_contents(const struct passthrough *passthrough)
+{
+	return passthrough->fit->rules->message_fields || passthrough->fit->lacks_media || passthrough->adds_marks;
 }
 
 /* Whether the member came from another provider's response, so that this provider cannot read it. */
@@ -95,8 +101,8 @@ static struct slice map_chat_member(struct passthrough *passthrough, json_ref me
 
 	if (known && !slice_is_among(key, known))
 		return fit_map_drop(passthrough, member);
-	if ((known || passthrough->fit->lacks_media) && slice_equal(key, SLICE("content")))
-		return fit_map(passthrough, member, map_part);
+	if (maps_contents(passthrough) && slice_equal(key, SLICE("content")))
+		return fit_map_mark(passthrough, member, fit_map(passthrough, member, map_part));
 	if (slice_equal(key, SLICE("tool_calls"))) {
 		if (fit_wants_placeholder(passthrough->fit))
 			passthrough->first_call = json_first(passthrough->p, member);
@@ -457,8 +463,7 @@ struct slice fit_map_messages(struct passthrough *passthrough, json_ref messages
 		return fit_map(passthrough, messages, map_turn);
 	if (passthrough->api == API_RESPONSES)
 		return fit_map(passthrough, messages, map_item);
-	if (!passthrough->fit->rules->message_fields && !passthrough->fit->lacks_media &&
-		has_only_role_and_content(passthrough->p, messages))
+	if (!maps_contents(passthrough) && has_only_role_and_content(passthrough->p, messages))
 		return FIT_SAME;
 	return fit_map(passthrough, messages, map_chat_message);
 }

@@ -55,16 +55,17 @@ static const char *const cerebras_message_fields[] = {
 
 /* Any server, SGLang among them. */
 const struct fit_rules fit_compatible = {
-	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT, .cache_marks = FIT_MARKS_FOR_CLAUDE};
+	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT, .cache_marks = FIT_MARKS_IN_CHATS};
 const struct fit_rules fit_openrouter = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT,
-	.cache_marks = FIT_MARKS_FOR_CLAUDE, .marks_contents = true};
+	.cache_marks = FIT_MARKS_IN_CHATS, .marks_contents = true};
 const struct fit_rules fit_deepseek = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING,
 	.forces_without_thinking = true, .lacks_schemas = true};
-const struct fit_rules fit_zai = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING, .lacks_schemas = true};
+const struct fit_rules fit_zai = {
+	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING, .forcing = FIT_FORCES_NOTHING, .lacks_schemas = true};
 const struct fit_rules fit_moonshot = {
 	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_THINKING, .forces_without_thinking = true};
 const struct fit_rules fit_dashscope = {OF_COMPATIBLE, RETURNS("reasoning_content"), SWITCH("enable_thinking", "false"),
-	.forces_without_thinking = true};
+	.forces_without_thinking = true, .cache_marks = FIT_MARKS_IN_CHATS, .marks_contents = true};
 const struct fit_rules fit_xai = {OF_COMPATIBLE, RETURNS("reasoning_content")};
 const struct fit_rules fit_perplexity = {OF_COMPATIBLE};
 const struct fit_rules fit_fireworks = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_EFFORT};
@@ -72,9 +73,10 @@ const struct fit_rules fit_cerebras = {
 	OF_COMPATIBLE, RETURNS("reasoning"), BY_EFFORT, .message_fields = cerebras_message_fields};
 const struct fit_rules fit_together = {
 	OF_OPEN_MODELS, RETURNS("reasoning_content"), SWITCH("reasoning", "{\"enabled\":false}")};
-const struct fit_rules fit_ollama = {OF_COMPATIBLE, RETURNS("reasoning"), BY_EFFORT};
+const struct fit_rules fit_ollama = {OF_COMPATIBLE, RETURNS("reasoning"), BY_EFFORT, .forcing = FIT_FORCES_ANY};
 const struct fit_rules fit_vllm = {OF_COMPATIBLE, RETURNS("reasoning"), BY_TEMPLATE};
-const struct fit_rules fit_llamacpp = {OF_COMPATIBLE, RETURNS("reasoning_content"), BY_TEMPLATE};
+const struct fit_rules fit_llamacpp = {
+	OF_COMPATIBLE, RETURNS("reasoning_content"), BY_TEMPLATE, .forcing = FIT_FORCES_ANY};
 
 /* Groq's SDK also lists logit_bias, logprobs, top_logprobs and a message's name, but the service refuses them. */
 static const char *const groq_fields[] = {"model", "messages", "stream", "stream_options", "max_tokens",
@@ -114,6 +116,7 @@ const struct fit_rules fit_cohere = {
 	.schema = FIT_SCHEMA_COHERE,
 	.strict_for_all = true,
 	.needs_turn = true,
+	.takes_unsigned_thoughts = true,
 	.refuses_json_with_tools = true,
 	.refuses_blank_text = true,
 };

@@ -23,8 +23,11 @@ enum fit_cache_marks {
 	FIT_MARKS_BLOCKS,
 	FIT_MARKS_BY_VENDOR,
 	FIT_MARKS_BREAKPOINTS,
-	FIT_MARKS_FOR_CLAUDE, /* cache_control in a chat completion, which a proxy passes on */
+	FIT_MARKS_IN_CHATS, /* cache_control in a chat completion, for a model that caches nothing without it */
 };
+
+/* What `tool_choice` can demand: a certain tool, only that some tool is called, or nothing. */
+enum fit_forcing { FIT_FORCES_BY_NAME, FIT_FORCES_ANY, FIT_FORCES_NOTHING };
 
 struct fit_rules {
 	struct fit_word_rule name, id, parameter;
@@ -33,6 +36,7 @@ struct fit_rules {
 	enum fit_later_system later_system;
 	enum fit_signatures signatures;
 	enum fit_cache_marks cache_marks;
+	enum fit_forcing forcing;
 	bool reduces_all_tools;  /* `schema` holds for tools that are not strict, too */
 	bool strict_for_all;     /* one strict tool makes all strict */
 	bool needs_properties;   /* in a tool's schema, even if there are none */
@@ -55,7 +59,7 @@ struct fit_rules {
 	bool takes_effort_none;       /* for every model that can do without thinking */
 	bool forces_without_thinking; /* it refuses a forced tool while the model thinks */
 	bool lacks_schemas;           /* it has JSON mode only */
-	bool marks_contents;          /* a tool message is marked inside its content, and the request at its top */
+	bool marks_contents;          /* it takes a mark in the content of any message, also of a tool's */
 	bool is_proxy;        /* for any maker's models: takes Gemini's signatures, and its own reasoning_details */
 	bool takes_citations; /* of Claude's documents */
 	bool serves_claude;   /* takes `thinking` in Anthropic's words for Anthropic's models */

@@ -120,6 +120,47 @@ static void fit_choice(struct fit *fit)
 	chat->choice_name = fit_name(fit, chat->choice_name, chosen ? chosen->origin : NULL);
 }
 
+static void fit_spare_search(struct fit *fit)
+{
+	if (fit->target->takes_spare_search && !(fit->refused_extras & FIT_EXTRA_SEARCH)) {
+		fit->sent_extras |= FIT_EXTRA_SEARCH;
+		return;
+	}
+	fit->chat->search = nullptr;
+	fit_note(fit, SLICE("web_search"));
+}
+
+/* A model that is offered only one tool, and has to call some tool, needs no name. */
+static void force_without_name(struct chat *chat)
+{
+	for (struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
+		if (!slice_equal(tool->name, chat->choice_name))
+			continue;
+		tool->next = nullptr;
+		chat->tools = chat->last_tool = tool;
+		chat->choice = CHAT_CHOICE_REQUIRED;
+	}
+}
+
+/* Says by the list of tools what the provider does not take from a choice. */
+static void fit_forcing(struct fit *fit)
+{
+	const struct fit_rules *rules = fit->rules;
+	struct chat *chat = fit->chat;
+
+	if (chat->choice == CHAT_CHOICE_TOOL &&
+		(rules->forcing != FIT_FORCES_BY_NAME ||
+			(rules->forces_without_thinking && fit->target->traits.always_thinks)))
+		force_without_name(chat);
+	if (rules->forcing != FIT_FORCES_NOTHING)
+		return;
+	if (chat->choice == CHAT_CHOICE_NONE)
+		chat->tools = chat->last_tool = nullptr;
+	if (chat_forces_tool(chat))
+		fit_note(fit, SLICE("tool_choice"));
+	chat->choice = CHAT_CHOICE_UNSAID;
+}
+
 int fit_tools(struct fit *fit, struct api_problem *problem)
 {
 	struct chat *chat = fit->chat;
@@ -127,10 +168,8 @@ int fit_tools(struct fit *fit, struct api_problem *problem)
 		chat->format == CHAT_FORMAT_JSON_SCHEMA && is_true(chat->schema_strict) ? chat->schema : SLICE_NONE;
 	bool all_strict = false;
 
-	if (chat->needs & CHAT_SPARE_SEARCH && !fit->target->takes_spare_search) {
-		chat->search = nullptr;
-		fit_note(fit, SLICE("web_search"));
-	}
+	if (chat->needs & CHAT_SPARE_SEARCH)
+		fit_spare_search(fit);
 	if (chat->allowed_tools && fit_allowed_tools(fit, problem) < 0)
 		return -EINVAL;
 	if (!chat->tools && chat_forces_tool(chat)) {
@@ -152,5 +191,6 @@ int fit_tools(struct fit *fit, struct api_problem *problem)
 		fit_strictness(fit, &tool->strict, tool->parameters_value ? tool->parameters_value : JSON_NONE, true);
 		fit_tool(fit, tool, all_strict || is_true(tool->strict));
 	}
+	fit_forcing(fit);
 	return 0;
 }

@@ -36,7 +36,7 @@ struct chat_openai_flavour {
 	bool omits_content;                        /* of a message of calls alone */
 	bool parallel_tools, user, verbosity, asks_usage;
 	bool thinks_in_content, indexes_calls;
-	bool for_claude; /* cache marks are spelled as Anthropic has them */
+	bool has_cache_control; /* cache marks are spelled as Anthropic has them */
 	bool (*write_part)(struct text *t, const struct chat_part *part); /* NULL or false: as OpenAI's */
 	void (*write_format)(const struct chat *chat, struct text *t);
 	void (*write_effort)(struct chat *chat, struct text *t);

@@ -301,7 +301,7 @@ static size_t count_in(const struct json_parser *p, json_ref block, struct slice
 	return value != JSON_NONE && json_integer(p, value, &count) && count > 0 ? (size_t)count : 0;
 }
 
-/* No provider takes a thought back without its signature. */
+/* The text of a block without a signature is in reasoning_content too. */
 static int read_thought(struct chat_reading *r, struct chat_message *message, struct thoughts *thoughts)
 {
 	json_ref block = thoughts->next;
@@ -348,14 +348,37 @@ static int read_thoughts(
 	return err;
 }
 
-static void drop_unsigned(struct chat_reading *r, json_ref value, const struct thoughts *thoughts)
+/*
+ * Open models take their reasoning back without a signature, and fitting drops it for the others. `reasoning` is Groq's
+ * and Together's name, and `reasoning_details` are OpenRouter's.
+ */
+static int read_unsigned(struct chat_reading *r, struct chat_message *message, json_ref value, bool any_signed)
 {
-	if (thoughts->whole.size && !thoughts->any_signed)
-		chat_drop(r->chat, SLICE("reasoning_content"));
-	if (chat_member_text(r->p, value, SLICE("reasoning")).size) /* Groq's and Together's name */
+	const struct slice content = chat_member_text(r->p, value, SLICE("reasoning_content"));
+	const struct slice other = chat_member_text(r->p, value, SLICE("reasoning"));
+	struct chat_parts first = {};
+	struct chat_part *part;
+
+	if (other.size && (content.size || any_signed))
 		chat_drop(r->chat, SLICE("reasoning"));
-	if (chat_member_json(r->p, value, SLICE("reasoning_details")).data) /* OpenRouter's */
+	if (chat_member_json(r->p, value, SLICE("reasoning_details")).data)
 		chat_drop(r->chat, SLICE("reasoning_details"));
+	if (any_signed || (!content.size && !other.size))
+		return 0;
+
+	const struct slice name = content.size ? SLICE("reasoning_content") : SLICE("reasoning");
+
+	if (!message->parts.first || chat_find_part(&message->parts, CHAT_THINKING)) {
+		chat_drop(r->chat, name);
+		return 0;
+	}
+	if (!(part = chat_add_part(r->chat, &first, CHAT_THINKING)))
+		return r->chat->err;
+	part->text = content.size ? content : other;
+	part->name = name;
+	part->next = message->parts.first;
+	message->parts.first = part;
+	return 0;
 }
 
 /* Those that a model made in an earlier answer. */
@@ -407,8 +430,7 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 	}
 	if (!err)
 		err = read_thoughts(r, message, &thoughts, SIZE_MAX);
-	drop_unsigned(r, value, &thoughts);
-	return err;
+	return err ? err : read_unsigned(r, message, value, thoughts.any_signed);
 }
 
 static int read_message(struct chat_reading *r, json_ref value)

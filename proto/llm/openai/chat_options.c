@@ -171,6 +171,6 @@ int chat_openai_write_request(
 	};
 	struct chat_openai_flavour flavour = plain;
 
-	flavour.for_claude = target->traits.vendor == VENDOR_ANTHROPIC;
+	flavour.has_cache_control = model_caches_by_marks(&target->traits);
 	return chat_openai_write_as(&flavour, chat, target, body, problem);
 }

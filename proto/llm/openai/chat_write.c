@@ -31,7 +31,7 @@ void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
 /* Closes the object of a part or a tool message. */
 static void close_marked(const struct chat_openai_flavour *flavour, struct text *t, struct slice mark)
 {
-	if (mark.data && flavour->for_claude)
+	if (mark.data && flavour->has_cache_control)
 		chat_write_json(t, SLICE("cache_control"), mark);
 	else if (mark.data)
 		text_literal(t, ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}");

@@ -300,6 +300,28 @@ bool dialect_refuses_effort(const struct provider_error *error)
 	return slice_starts_with(error->message, SLICE("invalid reasoning value: "));
 }
 
+uint32_t dialect_refused_media(struct slice message)
+{
+	static const struct {
+		uint32_t need;
+		const char *part;
+	} refusals[] = {
+		{CHAT_VISION, "image input is not supported"},                /* llama.cpp */
+		{CHAT_VISION, "missing data required for image input"},       /* Ollama */
+		{CHAT_VISION, "does not support image input"},                /* Ollama's cloud, Fireworks */
+		{CHAT_VISION, "is not a multimodal model"},                   /* vLLM, Together */
+		{CHAT_VISION, "No endpoints found that support image input"}, /* OpenRouter, Xiaomi */
+		{CHAT_VISION, "unknown variant `image_url`"},                 /* DeepSeek */
+		{CHAT_FILES, "unsupported content[].type"},                   /* llama.cpp */
+		{CHAT_FILES, "invalid message format"},                       /* Ollama */
+	};
+
+	for (size_t i = 0; i < countof(refusals); i++)
+		if (has_part(refusals[i].part, message))
+			return refusals[i].need;
+	return 0;
+}
+
 /* ---- bodies of other shapes ---- */
 
 /* The member or item that leads to an error's text; JSON_NONE: there is none. */

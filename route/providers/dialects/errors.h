@@ -33,6 +33,9 @@ enum error_cause dialect_error_cause(unsigned status, const struct provider_erro
 bool dialect_refuses_thinking(const struct provider_error *error);
 bool dialect_refuses_effort(const struct provider_error *error);
 
+/* CHAT_VISION or CHAT_FILES if the message says that the model takes none of those; otherwise 0. */
+uint32_t dialect_refused_media(struct slice message);
+
 /* Reads an error's padded body: the dialect's own shape, `detail`, a list, or plain text. Replaces the view. */
 void dialect_read_error(
 	const struct dialect *dialect, struct json_parser *json, struct slice body, struct provider_error *error);

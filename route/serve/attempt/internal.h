@@ -83,9 +83,13 @@ enum refusable_option {
 	OPTION_SEALED_REASONING = 16,
 	OPTION_STREAMED_ARGUMENTS = 64, /* the beta that tells Converse of a client's wish */
 	OPTION_EARLIER_REASONING = 256,
+	OPTION_SPARE_SEARCH = 1024, /* an organisation can turn Claude's search off */
 	OPTIONS_ADDED = OPTION_STREAM_OPTIONS | OPTION_PROMPT_CACHE | OPTION_SEALED_REASONING |
-			OPTION_STREAMED_ARGUMENTS | OPTION_EARLIER_REASONING,
+			OPTION_STREAMED_ARGUMENTS | OPTION_EARLIER_REASONING | OPTION_SPARE_SEARCH,
 	OPTION_THINKING_SWITCH = 512, /* refusals of it have no sure wording, so they are not remembered */
+	/* In the results of tools. They are not remembered, since an engine may get its projector at any time. */
+	OPTION_TOOL_IMAGES = 2048,
+	OPTION_TOOL_FILES = 4096,
 	OPTION_HIGH_CAP = 32,  /* an output cap above options.sure_cap_tokens. Its size is remembered likewise. */
 	OPTION_DOUBTFUL = 128, /* the caller may have provoked the refusal, so the deployment remembers nothing */
 };

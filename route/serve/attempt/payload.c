@@ -303,6 +303,32 @@ struct chat *payload_take_chat(struct payload *payload)
 	return payload->chat;
 }
 
+/* Gemini CLI puts a tool's media beside its result. opencode sends them in a user message with these words. */
+static bool has_media_of_tools(const struct payload *payload, const struct chat_message *message)
+{
+	const struct chat_part *first = message->parts.first;
+
+	if (first && first->kind == CHAT_TEXT)
+		return slice_starts_with(first->text, SLICE("Attached media from tool result"));
+	return payload->api == API_GEMINI && chat_find_part(&message->parts, CHAT_TOOL_RESULT);
+}
+
+uint32_t payload_media_of_tools(const struct payload *payload)
+{
+	const struct chat *chat = payload->chat;
+	uint32_t media = chat->needs & (CHAT_VISION | CHAT_FILES);
+
+	for (const struct chat_message *m = media ? chat->messages : NULL; m; m = m->next) {
+		if (has_media_of_tools(payload, m))
+			continue;
+		if (chat_find_part(&m->parts, CHAT_IMAGE))
+			media &= ~(uint32_t)CHAT_VISION;
+		if (chat_find_part(&m->parts, CHAT_FILE))
+			media &= ~(uint32_t)CHAT_FILES;
+	}
+	return media;
+}
+
 void payload_frame(const struct payload *payload, struct chat_frame *frame)
 {
 	const struct request *request = payload->request;

@@ -209,6 +209,9 @@ const struct chat *payload_chat(struct payload *payload);
 /* The same for a caller that changes the chat: the next caller gets it read again. */
 struct chat *payload_take_chat(struct payload *payload);
 
+/* After payload_chat(): those of CHAT_VISION and CHAT_FILES that only the results of tools need. */
+uint32_t payload_media_of_tools(const struct payload *payload);
+
 /* Reads the view into a chat of the caller's, by the reader of the form that the body has. */
 int payload_read_chat(const struct payload *payload, struct chat *chat, struct api_problem *problem);
 

@@ -136,6 +136,12 @@ static const struct {
 	{OPTION_THINKING_SWITCH, SLICE_INIT("easoning")},
 	{OPTION_THINKING_SWITCH, SLICE_INIT("chat_template")},
 	{OPTION_EARLIER_REASONING, SLICE_INIT(".reasoning")},
+	{OPTION_EARLIER_REASONING, SLICE_INIT("Reasoning input")}, /* Mistral */
+	{OPTION_EARLIER_REASONING, SLICE_INIT("thinking")},
+	{OPTION_SPARE_SEARCH, SLICE_INIT("eb search is not enabled")},      /* Anthropic */
+	{OPTION_SPARE_SEARCH, SLICE_INIT("disallowed feature web_search")}, /* Vertex AI */
+	{OPTION_SPARE_SEARCH, SLICE_INIT("eb search")},
+	{OPTION_SPARE_SEARCH, SLICE_INIT("web_search")},
 };
 
 /* A caller's own stream_options count as the gateway's if they ask for no more. */
@@ -150,6 +156,8 @@ static unsigned added_options(const struct attempt *attempt)
 		options |= OPTION_EARLIER_REASONING;
 	if (attempt->notes.extras & FIT_EXTRA_SWITCH)
 		options |= OPTION_THINKING_SWITCH;
+	if (attempt->notes.extras & FIT_EXTRA_SEARCH)
+		options |= OPTION_SPARE_SEARCH;
 	if (attempt->payload->stream && dialect->chat == &chat_openai && !attempt->payload->asked.more_stream_options)
 		options |= OPTION_STREAM_OPTIONS;
 	if (dialect->chat == &chat_responses && dialect_translates(attempt->request->dialect, dialect))
@@ -166,7 +174,7 @@ static unsigned added_options(const struct attempt *attempt)
 static bool refuses_for_all(const struct attempt *attempt, const struct provider_error *error, size_t member)
 {
 	static const char *const words[] = {"nrecognized", "nknown", "nsupported", "not supported", "Extra inputs",
-		"extraneous", "nexpected", "not allow", "invalid beta flag"};
+		"extraneous", "nexpected", "not allow", "disallowed", "not enabled", "invalid beta flag"};
 	const struct slice body = attempt->payload->body;
 
 	if (added_members[member].option == OPTION_STREAM_OPTIONS)
@@ -527,6 +535,24 @@ static void take_error(struct attempt *attempt, const struct error_reading *read
 	tell_codex(attempt, error);
 }
 
+/*
+ * The catalog does not know every model that cannot see. A tool's screenshot stays in the history, so its refusal would
+ * end the conversation. Where the failure lets another candidate have the call, that one may see it. Replaces the view.
+ */
+static void leave_out_tool_media(struct attempt *attempt)
+{
+	struct payload *payload = attempt->payload;
+	uint32_t media = dialect_refused_media(attempt->failure.words);
+
+	if (!media || !payload_is_chat(payload) ||
+		(attempt->failure.kind != FAILURE_REFUSED_REQUEST && !attempt->options.last) ||
+		payload_view(payload) < 0 || !payload_chat(payload))
+		return;
+	media &= payload_media_of_tools(payload);
+	if (media && deployment_leave_out(attempt, media & CHAT_VISION ? OPTION_TOOL_IMAGES : OPTION_TOOL_FILES))
+		try_again(&attempt->failure);
+}
+
 void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
 {
 	take_error(attempt, reading);
@@ -543,6 +569,8 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 			provider_quote(attempt, refused_reasoning_headers(attempt->request, &attempt->head));
 	else if (attempt->candidate->second_way != SECOND_WAY_NONE)
 		bedrock_take_failure(attempt, reading->means);
+	else if (!is_inner(attempt))
+		leave_out_tool_media(attempt);
 }
 
 /* ---- errors in a stream ---- */

@@ -113,15 +113,20 @@ static uint8_t refused_extras(const struct attempt *attempt)
 {
 	return (attempt->left_out & OPTION_PROMPT_CACHE ? FIT_EXTRA_MARKS : 0) |
 	       (attempt->left_out & OPTION_EARLIER_REASONING ? FIT_EXTRA_REASONING : 0) |
-	       (attempt->left_out & OPTION_THINKING_SWITCH ? FIT_EXTRA_SWITCH : 0);
+	       (attempt->left_out & OPTION_THINKING_SWITCH ? FIT_EXTRA_SWITCH : 0) |
+	       (attempt->left_out & OPTION_SPARE_SEARCH ? FIT_EXTRA_SEARCH : 0);
 }
 
 static uint32_t lacked_media(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	bool translated = payload_must_translate(attempt->payload, candidate);
+	const struct payload *payload = attempt->payload;
+	uint32_t media = (attempt->left_out & OPTION_TOOL_IMAGES ? CHAT_VISION : 0) |
+			 (attempt->left_out & OPTION_TOOL_FILES ? CHAT_FILES : 0);
 
-	return (CHAT_VISION | CHAT_FILES) & ~dialect_has(candidate->dialect, candidate->model, translated);
+	if (payload->without_media)
+		media |= ~dialect_has(candidate->dialect, candidate->model, payload_must_translate(payload, candidate));
+	return media & (CHAT_VISION | CHAT_FILES);
 }
 
 /* Prepares the fitting. payload->chat is set whenever the model lists capabilities or the dialects differ. */
@@ -148,7 +153,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 				     ? translation_keeps_tier(payload, candidate)
 				     : !candidate->dialect->fields,
 		.refused_extras = attempt->left_out ? refused_extras(attempt) : 0,
-		.lacks_media = payload->without_media ? lacked_media(attempt) : 0,
+		.lacks_media = payload->without_media || attempt->left_out ? lacked_media(attempt) : 0,
 		.conversation = attempt->left_out & OPTION_PROMPT_CACHE ? 0 : attempt->options.conversation,
 	};
 }
@@ -340,7 +345,7 @@ static int check_own_chat(struct attempt *attempt)
 
 	if (!payload_chat(payload))
 		return payload->chat_error;
-	return chat_check(payload->chat, has | (payload->without_media ? lacked_media(attempt) : 0), &payload->problem);
+	return chat_check(payload->chat, has | lacked_media(attempt), &payload->problem);
 }
 
 static int refuse_format(struct payload *payload)

@@ -94,7 +94,7 @@ static void from_anthropic(void **state)
 		{"{\"id\":\"1\",\"content\":[],\"stop_reason\":\"refusal\"}",
 			CHAT("\"content\":null,\"refusal\":null", "content_filter", NO_USAGE), CHAT_FINISH_FILTER, 0},
 		{"{\"id\":\"1\",\"content\":[],\"stop_reason\":\"pause_turn\"}",
-			CHAT("\"content\":null,\"refusal\":null", "stop", NO_USAGE), CHAT_FINISH_STOP, 0},
+			CHAT("\"content\":null,\"refusal\":null", "length", NO_USAGE), CHAT_FINISH_LENGTH, 0},
 		{"{\"id\":\"1\",\"content\":[],\"stop_reason\":\"from_the_future\"}",
 			CHAT("\"content\":null,\"refusal\":null", "stop", NO_USAGE), CHAT_FINISH_STOP, 0},
 	};

@@ -182,7 +182,7 @@ static void conversations(void **state)
 			"'input':{}}},{'reasoningContent'", ""},
 		{&chat_openai, &chat_gemini, &unknown,
 			AFTER_HI("{'role':'assistant','content':'a','reasoning':'t','reasoning_details':[]}," HI),
-			"[{'text':'a'}]", "reasoning,reasoning_details"},
+			"[{'text':'a'}]", "reasoning_details,reasoning"},
 		{&chat_openai, &chat_anthropic, &unknown,
 			AFTER_HI("{'role':'assistant','reasoning_content':'abc','tool_calls':[{'id':'c','function':{'"
 				 "name':'f'}}],"

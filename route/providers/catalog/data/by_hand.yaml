@@ -144,6 +144,25 @@ providers:
   - { names: "!*-non-reasoning* grok-3-mini* grok-4* grok-code-fast*", refuses_stop: true }
   - { names: "!*-non-reasoning* grok-4* grok-code-fast*", refuses_penalties: true }
 
+# These have only Alibaba's explicit cache, in which a write costs 125 % of the input rate and a read 10 %. Its other
+# models cache unasked, and their listed rate of a read is that cache's.
+- name: "dashscope dashscope-cn openrouter"
+  models:
+  - { names: "*qwen3.[56]-plus* *qwen3.[56]-flash* *qwen3.6-max*", needs_cache_marks: true }
+
+- name: "dashscope"
+  models:
+  - { names: "qwen3.5-plus", price: { input: 0.4, cached_input: 0.04, cache_write: 0.5, output: 2.4,
+      above: { tokens: 256000, input: 0.5, cached_input: 0.05, cache_write: 0.625, output: 3 } } }
+
+- name: "dashscope-cn"
+  models:
+  - { names: "qwen3.5-plus", price: { input: 0.115, cached_input: 0.0115, cache_write: 0.14375, output: 0.688,
+      above: { tokens: 128000, input: 0.287, cached_input: 0.0287, cache_write: 0.35875, output: 1.72 } } }
+  - { names: "qwen3.5-flash", price: { input: 0.029, cached_input: 0.0029, cache_write: 0.03625, output: 0.287,
+      above: { tokens: 128000, input: 0.115, cached_input: 0.0115, cache_write: 0.14375, output: 1.147 } } }
+  - { names: "qwen3.6-max-preview", price: { input: 1.32, cached_input: 0.132, cache_write: 1.65, output: 7.9 } }
+
 - name: "moonshot"
   models:
   - { names: "kimi-k2.[5-9]* kimi-k[3-9]*", sampling: never }

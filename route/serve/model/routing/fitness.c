@@ -130,32 +130,13 @@ static bool searches_unasked(const struct candidate *candidate)
 	return candidate->deployment->traits.always_searches || candidate->dialect->always_searches;
 }
 
-/* Gemini CLI puts a tool's media beside its result. opencode sends them in a user message with these words. */
-static bool has_media_of_tools(const struct payload *payload, const struct chat_message *message)
-{
-	const struct chat_part *first = message->parts.first;
-
-	if (first && first->kind == CHAT_TEXT)
-		return slice_starts_with(first->text, SLICE("Attached media from tool result"));
-	return payload->api == API_GEMINI && chat_find_part(&message->parts, CHAT_TOOL_RESULT);
-}
-
 uint32_t fitness_media_of_tools(struct model_call *call)
 {
 	const struct chat *chat = recall_chat(call);
-	uint32_t media = chat ? chat->needs & (CHAT_VISION | CHAT_FILES) : 0;
+	uint32_t media = chat ? payload_media_of_tools(&call->payload) : 0;
 
-	if (call->inputs.replayed) /* it has no messages, and knows only whether one had an image */
-		return recall_shape(call) & SHAPE_IMAGES ? media & CHAT_FILES : media;
-	for (const struct chat_message *m = media ? chat->messages : NULL; m; m = m->next) {
-		if (has_media_of_tools(&call->payload, m))
-			continue;
-		if (chat_find_part(&m->parts, CHAT_IMAGE))
-			media &= ~(uint32_t)CHAT_VISION;
-		if (chat_find_part(&m->parts, CHAT_FILE))
-			media &= ~(uint32_t)CHAT_FILES;
-	}
-	return media;
+	/* A replay has no messages, and knows only whether one had an image. */
+	return call->inputs.replayed && recall_shape(call) & SHAPE_IMAGES ? media & CHAT_FILES : media;
 }
 
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.

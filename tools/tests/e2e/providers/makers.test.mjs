@@ -1,125 +1,49 @@
 // Walks the manual's table of what each kind does differently, from each client API, against the simulator's makers.
 import assert from "node:assert/strict";
-import { read } from "../docs/pages.mjs";
-import { receiptOf } from "../support/admin.mjs";
 import { DIALECTS } from "../support/dialects.mjs";
 import { GEMINI } from "../support/gemini_dialect.mjs";
 import { forgive, openWorld } from "../support/harness.mjs";
+import { OPEN_MODELS, RATES, TABLE, THOUGHT, TOOLS, eachApi, loop, pathOf, say, send } from "../support/makers.mjs";
 import { checkEach } from "../support/providers.mjs";
 
-const APIS = { ...DIALECTS, gemini: GEMINI };
-const THOUGHT = "I have to name lanes.";
-const RATES = { input: 1, cached_input: 0.1, cache_write: 1.25, output: 2 };
-const TOOLS = [
-  { name: "look", description: "Looks.", schema: { type: "object", properties: { city: { type: "string" } } } },
-];
+const TWO_TOOLS = [{ ...TOOLS[0], name: "other" }, ...TOOLS],
+  UNFORCED = ["zai", "ollama"];
 const PICTURE = { type: "image/png", image: "iVBORw0KGgo=" };
 
-// A model that reasons and can do without, and the path of its provider in the simulator.
-const PLACES = {
-  deepseek: ["deepseek-v4-pro"],
-  zai: ["glm-5.2"],
-  moonshot: ["kimi-k2.6"],
-  dashscope: ["qwen3.7-max"],
-  openrouter: ["qwen/qwen3.6-plus"],
-  xai: ["grok-4.3"],
-  perplexity: ["any"],
-  fireworks: ["accounts/fireworks/models/minimax-m3"],
-  cerebras: ["zai-glm-4.7"],
-  groq: ["qwen/qwen3.6-27b", "/groq/openai"],
-  together: ["Qwen/Qwen3.6-27B"],
-  vllm: ["Qwen/Qwen3.6-27B"],
-  llamacpp: ["qwen3.6-27b"],
-  ollama: ["thinker:8b"],
-  openai_compatible: ["Qwen/Qwen3.6-27B", "/sglang"],
-};
 const OTHER_MODELS = {
   mimo: ["openai_compatible", "mimo-v2.5-pro"],
   "routed-claude": ["openrouter", "anthropic/claude-sonnet-4.6"],
   "routed-thinker": ["openrouter", "openai/gpt-oss-120b"],
   "kimi-k3": ["moonshot", "kimi-k3"],
   "glm-5.3": ["zai", "glm-5.3"],
+  "qwen-plus": ["dashscope", "qwen3.6-plus"],
+  blind: ["llamacpp", "smol"],
   claude: ["anthropic", "claude-sonnet-4-6"],
   "unnamed-cerebras": ["unnamed", "qwen-3-32b"],
 };
-
-const names = (cell) => Array.from(cell.matchAll(/`(\w+)`/g), ([, name]) => name);
-const TABLE = read("docs/reference/providers.md")
-  .match(/^\| `kind` \| Earlier reasoning .*\n.*\n((?:\|.*\n)+)/m)[1]
-  .trim()
-  .split("\n")
-  .map((line) => line.split("|").slice(1, 4).map(names))
-  .flatMap(([kinds, [member], [off]]) => kinds.map((kind) => ({ kind, member, off })));
-
-const pathOf = (kind) => `${PLACES[kind][1] ?? `/${kind}`}/v1`;
 
 function open(build) {
   const provider = (name, kind, path) =>
     `  - { name: ${name}, kind: ${kind}, base_url: "http://127.0.0.1:MOCK${path}", credentials: [{ api_key: k }] }\n`;
   const model = (id, [provider, upstream], more = "") =>
     `  - { id: ${id}, provider: ${provider}, upstream_model: "${upstream}", price: ${JSON.stringify(RATES)}${more} }\n`;
-  const kinds = Object.keys(PLACES);
+  const kinds = Object.keys(OPEN_MODELS);
   return openWorld(build, {
     extraProviders:
       kinds.map((kind) => provider(kind, kind, pathOf(kind))).join("") +
       provider("anthropic", "anthropic", "/v1") +
       provider("unnamed", "openai_compatible", "/cerebras/v1"),
     extraModels:
-      kinds.map((kind) => model(kind, [kind, PLACES[kind][0]])).join("") +
+      kinds.map((kind) => model(kind, [kind, OPEN_MODELS[kind][0]])).join("") +
       Object.entries(OTHER_MODELS)
         .map((entry) => model(...entry))
         .join("") +
       model("blind-or-seeing", ["deepseek", "deepseek-v4-pro"], ", fallback: [moonshot]") +
+      model("marked-qwen", OTHER_MODELS["qwen-plus"], ", prompt_cache: auto") +
+      model("marked-routed-qwen", ["openrouter", "qwen/qwen3.6-plus"], ", prompt_cache: auto") +
       model("marked", OTHER_MODELS["routed-claude"], ", prompt_cache: auto"),
     mockArgs: ["--prompt-cache-seconds", "300"],
   });
-}
-
-async function send(world, api, history, options) {
-  let headers;
-  const answer = await api.send(world, api.body(history, options), async (...request) => {
-    const response = await fetch(...request);
-    ({ headers } = response);
-    return response;
-  });
-  const receipt = await receiptOf(world, headers.get("x-request-id"));
-  const dropped = headers.get("x-gateway-dropped") ?? "";
-  return { ...answer, receipt, dropped, sent: JSON.parse(await world.mock.last()) };
-}
-
-const say = (api, text) => api.say("user", [{ text }]);
-const eachApi = (check) => checkEach(Object.keys(APIS), (name) => check(APIS[name], name));
-
-// The simulator answers a request alike each time, so a direct call shows its bill.
-async function billOf(world, kind, sent) {
-  const response = await fetch(`${world.mock.base}${pathOf(kind)}/chat/completions`, {
-    method: "POST",
-    headers: { authorization: "Bearer k" },
-    body: JSON.stringify(sent),
-  });
-  const text = await response.text();
-  const count = (name) => Number(text.match(new RegExp(`"(?:${name})":(\\d+)`))?.[1] ?? 0);
-  const cached = count("cached_tokens|prompt_cache_hit_tokens");
-  const written = count("cache_write_tokens|cache_creation_input_tokens");
-  const input = (count("prompt_tokens") - cached - written) * RATES.input;
-  return (
-    (input + cached * RATES.cached_input + written * RATES.cache_write + count("completion_tokens") * RATES.output) /
-    1e6
-  );
-}
-
-// Two calls of a tool, and then a text. Returns each turn's answer.
-async function loop(world, api, model, options) {
-  const history = say(api, "[mock-thinking-tool-cached]"),
-    answers = [];
-  for (const next of ["[mock-thinking-tool-cached]", "[mock-thinking-cached]", ""]) {
-    const answer = await send(world, api, history, { model, tools: TOOLS, ...options });
-    assert.deepEqual([answer.thought, answer.called], [THOUGHT, next !== ""]);
-    history.push(...answer.turn, ...api.answer(answer.calls.map((call) => ({ ...call, parts: [{ text: next }] }))));
-    answers.push(answer);
-  }
-  assert.ok(answers[2].text);
-  return answers;
 }
 
 const afterScreenshot = (api) => [
@@ -149,26 +73,11 @@ async function costOfSession(world, api, model, cache) {
 
 const tests = {
   "the table has a row for each kind of the simulator"() {
-    assert.deepEqual(TABLE.map(({ kind }) => kind).sort(), Object.keys(PLACES).sort());
+    assert.deepEqual(TABLE.map(({ kind }) => kind).sort(), Object.keys(OPEN_MODELS).sort());
   },
 
   ...Object.fromEntries(
-    TABLE.flatMap(({ kind, member, off }) => [
-      [
-        `${kind}: a tool loop gets its reasoning back, and is booked as it is billed`,
-        (world) =>
-          eachApi(async (api, name) => {
-            const answers = await loop(world, api, kind, { stream: name !== "chat" });
-            const earlier = answers[2].sent.messages.filter(({ role }) => role === "assistant");
-            // A chat passes with the name that the provider gave.
-            const returned = earlier.map((turn) =>
-              member && name !== "chat" ? turn[member] : (turn.reasoning_content ?? turn.reasoning),
-            );
-            if (member || name !== "chat") assert.deepEqual(returned, Array(2).fill(member && THOUGHT));
-            for (const { receipt, sent } of answers)
-              assert.ok(Math.abs(receipt.cost.total_usd - (await billOf(world, kind, sent))) < 2e-9, "the bill");
-          }),
-      ],
+    TABLE.flatMap(({ kind, off }) => [
       ...(off
         ? [
             [
@@ -187,9 +96,17 @@ const tests = {
         `${kind}: a forced tool and a schema are served`,
         (world) =>
           eachApi(async (api) => {
-            const forced = await send(world, api, say(api, "Look."), { model: kind, tools: TOOLS, force: true });
+            // A model that cannot be forced calls the first tool, if the prompt asks for a call.
+            const prompt = say(api, UNFORCED.includes(kind) ? "[mock-tool]" : "Look.");
+            const forced = await send(world, api, prompt, { model: kind, tools: TOOLS, force: true });
             assert.equal(forced.calls[0].name, "look");
-            const { text } = await send(world, api, say(api, "[mock-json]"), { model: kind, schema: TOOLS[0].schema });
+            // A chat passes, and so gets what a direct call gets.
+            if (api !== DIALECTS.chat) {
+              const named = await send(world, api, prompt, { model: kind, tools: TWO_TOOLS, force: "look" });
+              assert.equal(named.calls[0].name, "look");
+            }
+            const plan = say(api, kind === "zai" ? "[mock-tool]" : "[mock-json]");
+            const { text } = await send(world, api, plan, { model: kind, schema: TOOLS[0].schema });
             assert.deepEqual(JSON.parse(text), { city: "Bern" });
           }),
       ],
@@ -214,6 +131,17 @@ const tests = {
     });
   },
 
+  async "a model that always thinks is not told its tool's name, and Z.ai gets no choice at all"(world) {
+    const api = DIALECTS.messages,
+      ask = (model, more) => send(world, api, say(api, "[mock-tool]"), { model, tools: TWO_TOOLS, ...more });
+    const kimi = await ask("kimi-k3", { force: "look" });
+    assert.deepEqual([kimi.calls[0].name, kimi.sent.tool_choice, kimi.dropped], ["look", "required", ""]);
+    const forced = await ask("zai", { force: "look" });
+    assert.deepEqual([forced.sent.tool_choice, forced.dropped], [undefined, "tool_choice"]);
+    const { sent } = await ask("zai", { tool_choice: { type: "none" } });
+    assert.deepEqual([sent.tools, sent.tool_choice], [undefined, undefined]);
+  },
+
   async "a client's own switch for thinking stays"(world) {
     const api = DIALECTS.chat,
       own = { model: "deepseek", thinking: { type: "enabled" }, tools: TOOLS, force: true };
@@ -228,6 +156,18 @@ const tests = {
         assert.match(dropped, /tool_result\.media/);
       }),
     ),
+
+  "so it does once a server has refused it, but a user's own image gets the server's refusal": (world) =>
+    eachApi(async (api) => {
+      for (const stream of [false, true]) {
+        const ask = (history) => send(world, api, history, { model: "blind", tools: TOOLS, stream });
+        const { sent, dropped, receipt } = await ask(afterScreenshot(api));
+        assert.match(JSON.stringify(sent.messages.at(-1)), /"role":"tool".*Here\..*this model cannot read/);
+        assert.match(dropped, /tool_result\.media/);
+        assert.equal(receipt.fallback.attempts.length, 1);
+        await assert.rejects(ask([...afterScreenshot(api), ...api.say("user", [PICTURE])]), /provide the mmproj/);
+      }
+    }),
 
   async "so it does where opencode and Gemini CLI send it beside the result"(world) {
     const called = (api) => [...say(api, "Look."), ...api.call([{ id: "call_1", name: "look", input: {} }])];
@@ -280,9 +220,22 @@ const tests = {
       assert.ok((await costOfSession(world, api, "marked")) < unmarked / 4);
   },
 
+  async "Qwen gets cache marks where it caches nothing without them, and only there"(world) {
+    const unmarked = await costOfSession(world, DIALECTS.responses, "qwen-plus");
+    assert.ok((await costOfSession(world, DIALECTS.messages, "qwen-plus", { type: "ephemeral" })) < unmarked / 3);
+    for (const model of ["marked-qwen", "marked-routed-qwen"])
+      for (const api of [DIALECTS.responses, DIALECTS.chat])
+        assert.ok((await costOfSession(world, api, model)) < unmarked / 4, model);
+    const api = DIALECTS.messages,
+      system = [{ type: "text", text: "Help.", cache_control: { type: "ephemeral", ttl: "1h" } }];
+    const markAt = async (model) =>
+      (await send(world, api, say(api, "Look."), { model, system })).sent.messages[0].content[0].cache_control;
+    assert.deepEqual([await markAt("qwen-plus"), await markAt("dashscope")], [{ type: "ephemeral" }, undefined]);
+  },
+
   // Last, since an empty account's credential is out of use afterwards.
   "a rate limit is no empty account, and an empty account is no rate limit": (world) =>
-    checkEach(Object.keys(PLACES), async (model) => {
+    checkEach(Object.keys(OPEN_MODELS), async (model) => {
       const api = DIALECTS.chat;
       await forgive(world);
       await assert.rejects(send(world, api, say(api, "[mock-status-429]"), { model }), { status: 429 });

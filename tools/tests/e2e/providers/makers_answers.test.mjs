@@ -11,7 +11,10 @@ providers:
   - { name: groq, kind: groq, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
   - { name: openai, kind: openai, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
   - { name: anthropic, kind: anthropic, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
+  - { name: mistral, kind: mistral, base_url: "ORIGIN/v1", credentials: [{ api_key: k }] }
 models:
+  - { id: unknown-mistral, provider: mistral, upstream_model: tuned }
+  - { id: spared, provider: router, upstream_model: any, fallback: [gpt] }
   - { id: routed, provider: router, upstream_model: any }
   - { id: proxied-claude, provider: proxy, upstream_model: claude-sonnet-4-6,
       price: { input: 3, cache_write: 3.75, cache_write_1h: 6, output: 15 } }
@@ -180,6 +183,54 @@ const tests = {
       [input, input.toSpliced(1, 1)],
     );
   },
+
+  async "a model of Mistral that refuses earlier reasoning is asked again without it"(world) {
+    const thinks = ({ body }) => JSON.stringify(body).includes('"thinking"'),
+      refusal = { object: "error", message: "Reasoning input is not enabled for this model", code: "3051" };
+    await world.answer((call) => thinks(call) && [400, refusal]);
+    const asked = { role: "user", content: "Hi" },
+      messages = [asked, { role: "assistant", content: "Hi", reasoning_content: "Hm." }, asked];
+    for (let turn = 0; turn < 2; turn++)
+      assert.equal((await world.ask(CHAT, chat("unknown-mistral", { messages }))).status, 200);
+    assert.deepEqual(world.calls.map(thinks), [true, false, false]);
+  },
+
+  async "a tool's image that OpenRouter refuses goes to a fallback, or else becomes a sentence"(world) {
+    const sees = ({ body }) => JSON.stringify(body).includes("image_url"),
+      refusal = { error: { code: 404, message: "No endpoints found that support image input" } };
+    const content = [{ type: "image", source: { type: "base64", media_type: "image/png", data: "iVBORw0KGgo=" } }];
+    const messages = [
+      { role: "user", content: "Look." },
+      { role: "assistant", content: [{ type: "tool_use", id: "call_1", name: "look", input: {} }] },
+      { role: "user", content: [{ type: "tool_result", tool_use_id: "call_1", content }] },
+    ];
+    for (const model of ["spared", "routed"]) {
+      await world.answer((call) => call.body.model === "any" && sees(call) && [404, refusal]);
+      assert.equal((await world.ask("/v1/messages", chat(model, { messages, max_tokens: 99 }))).status, 200);
+      assert.deepEqual(world.calls.map(sees), [true, model === "spared"]);
+    }
+  },
 };
 
-export const suites = [{ name: "makers' answers", open: (build) => openScripted(build, YAML), tests }];
+const LOCAL = ["smol:latest", "word-cloud:8b"],
+  REMOTE = ["gpt-oss:120b-cloud", "gemma4:cloud"];
+const OLLAMA_YAML = `
+providers: [{ name: ollama, kind: ollama, base_url: "ORIGIN/v1" }]
+models: [{ id: "ollama/*", provider: ollama, price: { input: 0, output: 0 } }]
+keys: [{ name: app, secret: ${KEY}, budget: { daily_usd: 1 } }]
+`;
+
+const ollamaTests = {
+  async "a wildcard's price 0 lets no model of Ollama's cloud escape a budget"(world) {
+    const data = [...LOCAL, ...REMOTE].map((id) => ({ id }));
+    await world.answer(({ path }) => path.includes("/models") && [200, { object: "list", data }]);
+    await world.gateway.reload(world.config);
+    for (const model of LOCAL) assert.equal((await world.ask(CHAT, chat(model))).status, 200);
+    for (const model of REMOTE) assert.equal((await world.ask(CHAT, chat(model))).code, "price_unknown");
+  },
+};
+
+export const suites = [
+  { name: "makers' answers", open: (build) => openScripted(build, YAML), tests },
+  { name: "Ollama's cloud", open: (build) => openScripted(build, OLLAMA_YAML), tests: ollamaTests },
+];

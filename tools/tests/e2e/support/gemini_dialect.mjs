@@ -1,6 +1,7 @@
 // Gemini's API in the form of dialects.mjs, for text, images and tools.
 import { KEY } from "./harness.mjs";
 
+const BUDGETS = { none: 0, high: 16384 };
 const part = ({ text, type, image }) => (image ? { inlineData: { mimeType: type, data: image } } : { text });
 const textOf = (parts) => parts.map(({ text }) => text ?? "").join("");
 
@@ -17,7 +18,7 @@ export const GEMINI = {
           id,
           name,
           response: { output: textOf(parts) },
-          parts: parts.filter(({ image }) => image).map(part),
+          parts: parts.some(({ image }) => image) ? parts.filter(({ image }) => image).map(part) : undefined,
         },
       })),
     },
@@ -28,10 +29,12 @@ export const GEMINI = {
     tools: tools && [
       { functionDeclarations: tools.map(({ schema: parameters, ...tool }) => ({ ...tool, parameters })) },
     ],
-    toolConfig: force && { functionCallingConfig: { mode: "ANY" } },
+    toolConfig: force && {
+      functionCallingConfig: { mode: "ANY", allowedFunctionNames: force === true ? undefined : [force] },
+    },
     generationConfig: {
       ...(schema && { responseMimeType: "application/json", responseJsonSchema: schema }),
-      thinkingConfig: { includeThoughts: true, ...(effort === "none" && { thinkingBudget: 0 }) },
+      thinkingConfig: { includeThoughts: true, thinkingBudget: BUDGETS[effort] },
     },
   }),
   async send(world, { target, ...body }, fetch) {

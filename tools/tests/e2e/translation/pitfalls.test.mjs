@@ -241,8 +241,9 @@ const tests = {
     const response = await chat(world, "mistral", { store: true, max_completion_tokens: 7, metadata: { a: "b" }, stream: false, service_tier: "auto", prompt_cache_key: "k",
       messages: [...messages, { role: "assistant", content: "Hi", reasoning_content: "hm", refusal: null, annotations: [] }, { role: "user", name: "bo", content: "More" }] });
     await json(response);
-    assert.deepEqual(last(world), { model: "up", max_tokens: 7, prompt_cache_key: "k", messages: [...messages, { role: "assistant", content: "Hi" }, { role: "user", content: "More" }] });
-    for (const name of ["store", "reasoning_content", "name"]) assert.ok(response.headers.get("x-gateway-dropped").split(",").includes(name), name);
+    assert.deepEqual(last(world), { model: "up", max_tokens: 7, prompt_cache_key: "k", messages: [...messages, { role: "assistant",
+      content: [{ type: "thinking", thinking: [{ type: "text", text: "hm" }] }, { type: "text", text: "Hi" }] }, { role: "user", content: "More" }] });
+    for (const name of ["store", "name"]) assert.ok(response.headers.get("x-gateway-dropped").split(",").includes(name), name);
   },
 
   async "pitfall 15: results of one turn are one message, and come first in it"(world) {

@@ -7,6 +7,7 @@ import { receiptOf } from "../support/admin.mjs";
 import { KEY, eventually, post, temporaryFolder } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 import { checkEach, openProviders } from "../support/providers.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
 
 const GPT = "openai/gpt-5",
   GEMINI = "gemini/gemini-3.1-pro-preview",
@@ -681,7 +682,8 @@ const searchModelTests = {
 function playPause(text, _, response) {
   const result = { type: "web_search_tool_result", tool_use_id: "srvtoolu_1", content: [] },
     usage = { input_tokens: 9, output_tokens: 9 };
-  const content = [result, { type: "text", text: "So far" }];
+  const call = { type: "server_tool_use", id: "srvtoolu_1", name: "web_search", input: { query: "Bern" } };
+  const content = text.includes(FOLLOW_UP.content) ? [call] : [result, { type: "text", text: "So far" }];
   if (!JSON.parse(text).stream) return { id: "msg_1", content, stop_reason: "pause_turn", usage };
   const events = [
     { type: "message_start", message: { id: "msg_1", usage } },
@@ -699,13 +701,68 @@ function playPause(text, _, response) {
 }
 
 const pauseTests = {
-  "it is an incomplete response": everyWay([CLAUDE], async (world, model, stream) => {
-    const answer = await openai(world).responses.create({ model, input: [QUESTION], tools: [WEB], stream });
-    assert.equal((stream ? (await Array.fromAsync(answer)).at(-1).response : answer).status, "incomplete");
+  "it is an incomplete response, with or without a result": everyWay([CLAUDE], async (world, model, stream) => {
+    for (const question of [QUESTION, FOLLOW_UP]) {
+      const answer = await openai(world).responses.create({ model, input: [question], tools: [WEB], stream });
+      assert.equal((stream ? (await Array.fromAsync(answer)).at(-1).response : answer).status, "incomplete");
+      const chat = await post(world, "/v1/chat/completions", {
+        model,
+        messages: [question],
+        web_search_options: {},
+        stream,
+      });
+      assert.match(await chat.text(), /"finish_reason":"length"/);
+    }
   }),
 };
 
+// How each says that the organisation has turned Claude's search off.
+const TURNED_OFF = {
+  anthropic: {
+    type: "error",
+    error: { type: "invalid_request_error", message: "Web search is not enabled for this organization." },
+  },
+  vertex: {
+    error: {
+      code: 400,
+      status: "FAILED_PRECONDITION",
+      message:
+        "Organization Policy constraint constraints/vertexai.allowedPartnerModelFeatures violated for `projects/1` " +
+        "attempting to use a disallowed feature web_search for Partner model claude-haiku-4-5.",
+    },
+  },
+};
+const TURNED_OFF_SETTINGS = `providers:
+  - { name: anthropic, kind: anthropic, base_url: ORIGIN, credentials: [{ api_key: anthropic }] }
+  - { name: vertex, kind: vertex, project: p, base_url: ORIGIN, credentials: [{ api_key: vertex }] }
+models:
+${modelRow(CLAUDE)}${modelRow("vertex/claude-haiku-4-5")}keys: [{ name: demo, secret: ${KEY} }]
+`;
+
+const turnedOffTests = {
+  "an agent goes on without its optional search, and a request that needs one gets the refusal": (world) =>
+    checkEach(Object.keys(TURNED_OFF), async (provider) => {
+      const content = [{ type: "text", text: "Hello" }],
+        answer = { id: "msg_1", content, stop_reason: "end_turn", usage: { input_tokens: 9, output_tokens: 1 } };
+      const searches = ({ body }) => body.tools.some(({ type }) => type === TOOL.type);
+      await world.answer((call) => (searches(call) ? [400, TURNED_OFF[provider]] : [200, answer]));
+      const ask = (tools) => world.ask("/v1/responses", { model: `${provider}/claude-haiku-4-5`, input: "Go.", tools });
+      for (let turn = 0; turn < 2; turn++) {
+        const { status, text, headers } = await ask([OWN_FUNCTION, WEB]);
+        assert.deepEqual([status, headers["x-gateway-dropped"]], [200, "web_search"], text);
+      }
+      const { status, error } = await ask([WEB]);
+      assert.deepEqual([status, error.message], [400, TURNED_OFF[provider].error.message]);
+      assert.deepEqual(world.calls.map(searches), [true, false, false, true]);
+    }),
+};
+
 export const suites = [
+  {
+    name: "web search that is turned off",
+    open: (build) => openScripted(build, TURNED_OFF_SETTINGS),
+    tests: turnedOffTests,
+  },
   {
     name: "web search that Claude pauses",
     open: (build) =>
