@@ -277,11 +277,16 @@ static int64_t unbooked_free_nusd(const struct scenario *s)
 	return terms_have_faults(&s->terms) ? s->gates[0]->life_count * scenario_cost_nusd(s, MODEL_BOTH, &dearest) : 0;
 }
 
-/* A call that no provider has seen may be held too, since the gateway cannot know that. */
+/*
+ * A call that no provider has seen may be held too, since the gateway cannot know that. So may what shards had leased
+ * for their next calls at a crash, which is at most a quarter of the budget. Agents call too rarely for leases.
+ */
 static int64_t may_hold_nusd(const struct scenario *s, const struct account *account)
 {
 	int64_t nusd = 0;
 
+	for (unsigned i = 0; !s->terms.spending.agents.on && i < s->gates[0]->life_count; i++)
+		nusd += s->gates[0]->lives[i].end >= LIFE_KILLED ? account->limit_nusd / 4 : 0;
 	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
 		if (!(account->of_one_key && call->of_colleague) &&
 			(!account->hosted_only || call->model == MODEL_BOTH) &&
