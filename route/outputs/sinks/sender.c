@@ -17,7 +17,9 @@
 struct sender {
 	char name[SINK_NAME_BYTES + sizeof("/audit")];
 	enum sink_feed feed;
-	const struct sink_home *home;
+	struct sink_home *home;
+	bool is_table;
+	char region[SINK_NAME_BYTES]; /* of a table */
 	struct store *store;
 	struct courier *courier;
 	struct transport *transport;
@@ -128,8 +130,8 @@ static void advance(struct sender *sender)
 	sender->told_expiry = batch->more && (sender->told_expiry || batch->expired_ns);
 	sender->retry_ns = 0;
 	metric_set(&sender->metrics->failing, 0);
-	sender->unsaved |= batch->count || batch->end.block != sender->position.block ||
-			   batch->end.index != sender->position.index;
+	sender->unsaved |= batch->end.block != sender->position.block || batch->end.index != sender->position.index ||
+			   memcmp(&sender->confirmed_id, &sender->read_id, sizeof(sender->read_id)) != 0;
 	sender->position = batch->end;
 	sender->confirmed_id = sender->read_id;
 	if (!batch->more)
@@ -168,7 +170,8 @@ static int read_batch(struct sender *sender)
 	if (sender->feed == FEED_RECEIPTS)
 		return feed_read(sender->store, sender->position, &sender->batch);
 	sender->read_id = sender->confirmed_id;
-	return audit_feed_read(sender->home, &sender->read_id, &sender->batch);
+	return audit_feed_read(
+		sender->home, sender->is_table ? sender->region : nullptr, &sender->read_id, &sender->batch);
 }
 
 static void send_next(struct timer *timer)
@@ -211,6 +214,7 @@ struct sender *sender_make(
 		return NULL;
 	*sender = (struct sender){.feed = feed,
 		.home = home,
+		.is_table = settings->clickhouse != nullptr,
 		.store = home->store,
 		.courier = home->courier,
 		.transport = make(settings, feed, home, why, why_bytes),
@@ -226,6 +230,7 @@ struct sender *sender_make(
 		.lines = text_over(sender->lines, capacity),
 		.bytes_max = settings->batch_bytes};
 	snprintf(sender->name, sizeof(sender->name), "%s%s", settings->name, feed == FEED_AUDIT ? "/audit" : "");
+	snprintf(sender->region, sizeof(sender->region), "%s", settings->region ? settings->region : "");
 	sender->record = (struct record){.table = RECORDS_SINKS,
 		.id = slice_of_string(sender->name),
 		.value = slice_of(

@@ -3,6 +3,7 @@
 #include "core/array.h"
 #include "core/clock.h"
 #include "core/metrics_print.h"
+#include "route/cluster/region.h"
 #include "route/control/tenancy/tenant_index.h"
 #include "route/outputs/sinks/history.h"
 #include "route/outputs/sinks/sender.h"
@@ -229,6 +230,23 @@ static void learn(struct sink_home *home, const struct workspace_settings *works
 		snprintf(home->residencies[number], SINK_NAME_BYTES, "%s",
 			workspace->residency ? workspace->residency : "");
 	pthread_mutex_unlock(&home->lock);
+}
+
+enum residence sink_home_residence(struct sink_home *home, const char *region, struct slice workspace)
+{
+	enum residence residence = RESIDENCE_UNKNOWN;
+
+	if (!workspace.size)
+		return RESIDENCE_ALLOWED;
+	pthread_mutex_lock(&home->lock);
+	if (names_have(&home->workspaces, workspace)) {
+		const char *residency = home->residencies[names_add(&home->workspaces, workspace)];
+
+		residence = !residency[0] || region_is_within(slice_of_string(region), residency) ? RESIDENCE_ALLOWED
+												  : RESIDENCE_BARRED;
+	}
+	pthread_mutex_unlock(&home->lock);
+	return residence;
 }
 
 void sinks_learn_workspaces(struct sinks *sinks, const struct tenant_index *tenants)

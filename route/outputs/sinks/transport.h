@@ -27,6 +27,12 @@ struct sink_home {
 	size_t residency_capacity;
 };
 
+/* A workspace that was deleted before this node started is unknown, and may have had any residency. */
+enum residence { RESIDENCE_ALLOWED, RESIDENCE_BARRED, RESIDENCE_UNKNOWN };
+
+/* Whether a table in `region`, which may be empty, may hold what belongs to the workspace, or to none. */
+enum residence sink_home_residence(struct sink_home *home, const char *region, struct slice workspace);
+
 struct transport {
 	/* Sends one batch at a time. It stays valid until done(), which may run before this returns. */
 	void (*send)(struct transport *transport, struct feed_batch *batch);

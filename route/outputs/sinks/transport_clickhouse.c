@@ -20,7 +20,6 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/pack.h"
-#include "route/cluster/region.h"
 #include "route/outputs/sinks/history_sql.h"
 #include "store/receipt_reference.h"
 
@@ -72,27 +71,12 @@ static void print_record(const struct receipt *receipt, struct text *json)
 	text_char(json, '"');
 }
 
-/* A workspace that was deleted before this node started may have had any residency. */
-static bool may_hold(const struct clickhouse *house, struct slice workspace)
-{
-	struct sink_home *home = house->home;
-	bool may;
-	int number;
-
-	pthread_mutex_lock(&home->lock);
-	number = names_have(&home->workspaces, workspace) ? names_add(&home->workspaces, workspace) : 0;
-	may = number > 0 && (!home->residencies[number][0] ||
-				    region_is_within(slice_of_string(house->region), home->residencies[number]));
-	pthread_mutex_unlock(&home->lock);
-	return may;
-}
-
 static bool print_row(void *context, const struct receipt *receipt, struct text *lines)
 {
 	struct clickhouse *house = clickhouse_of(context);
 	char memory[DIMENSION_VALUE_BYTES];
 
-	if (receipt->workspace.size && !may_hold(house, receipt->workspace)) {
+	if (sink_home_residence(house->home, house->region, receipt->workspace) != RESIDENCE_ALLOWED) {
 		house->withheld_ns = MAX(house->withheld_ns, receipt->wall_ns);
 		return house->withheld_count++ < WITHHELD_RECEIPTS_MAX &&
 		       house->withheld.count < WITHHELD_WORKSPACES_MAX &&

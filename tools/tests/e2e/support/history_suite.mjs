@@ -644,6 +644,33 @@ const testsOf = (size) => ({
       [],
     );
   }),
+  "the audit log of a workspace with residency stays in its region": alone(async (world) => {
+    const { house } = world;
+    const make = async (workspace, residency) => {
+      await admin(world, "POST", "/workspaces", { id: workspace, residency });
+      await admin(world, "POST", "/teams", { id: `${workspace}-team`, workspace });
+    };
+    await world.use({});
+    await admin(world, "POST", "/workspaces", { id: "gone", residency: "us" });
+    await admin(world, "DELETE", "/workspaces/gone?force=true");
+    await world.restart();
+    await world.use(house.sinks({ audit: true, region: "eu-west" }));
+    for (const [workspace, residency] of [["us", "us"], ["eu", "eu"], ["anywhere"]]) await make(workspace, residency);
+    const read = () =>
+      house.sql(`SELECT * FROM ${TABLE}_audit FINAL WHERE workspace != '' ORDER BY id`).catch(() => []);
+    await until(async () => (await read()).at(-1)?.object === "anywhere-team", "the last record");
+    assert.deepEqual(
+      (await read()).map(({ action, object, before, after }) => [action, object, !!(before || after)]),
+      [
+        ["workspace.create", "gone", false],
+        ["workspace.delete", "gone", false],
+        ["workspace.create", "eu", true],
+        ["team.create", "eu-team", true],
+        ["workspace.create", "anywhere", true],
+        ["team.create", "anywhere-team", true],
+      ],
+    );
+  }),
   "a table gets the columns that it lacks, and has every field of a receipt": alone(async (world) => {
     const { house } = world,
       id = await call(world, "free", { "x-gateway-tags": "a=b" });
