@@ -1,4 +1,5 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "core/json_write.h"
 #include "core/ulid.h"
 #include "core/zone.h"
 #include "route/settings/admin_bounds.h"
@@ -241,11 +242,24 @@ const struct schema alert_webhook_schema = SCHEMA(alert_webhook_fields);
 	ROW_STORING("store_prompts", s, STORED_PROMPTS, "[Stores prompts](receipts.md#stored-content)."), \
 	ROW_STORING("store_responses", s, STORED_RESPONSES, "Stores responses.")
 
+/* Releases up to 0.7.0 stored an unset value as `false`, which would bar teams and keys. So rows mark a chosen one. */
+static void print_bars(const void *storing, struct text *json)
+{
+	const int8_t *parts = ((const struct storing_settings *)storing)->parts;
+
+	if (!parts[STORED_PROMPTS])
+		json_put_bool(json, "bars_prompts", true);
+	if (!parts[STORED_RESPONSES])
+		json_put_bool(json, "bars_responses", true);
+}
+
 static const struct schema_field retention_fields[] = {
 	ROW_ERASING(receipts_days, 3650, "90", "How long receipts are stored."),
 	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365",
 		"How long audit records are stored."),
 	ROWS_STORING(struct workspace_settings),
+	{FORMER("bars_prompts"), .offset = offsetof(struct workspace_settings, storing), .print = print_bars},
+	{FORMER("bars_responses")},
 	ROW_KEPT_NUMBER("content_days", content_days, 3650, NULL, "Ends those before their receipts."),
 	ROW_KEPT(conversation_store, "true", "Stores conversations of `/v1/responses` and sessions of endpoints."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "2592000",

@@ -203,12 +203,24 @@ static void read_whole_budget(const struct config_node *owner, struct budget_set
 		budget->unlimited |= (uint32_t)(PERSON_AMOUNT(budget, i) < 0) << i;
 }
 
+/* Release 0.7.0 stored `false` where nothing was set, and it barred no team or key there. */
+static void read_bars(const struct config_node *retention, struct storing_settings *storing)
+{
+	static const char *const marks[STORED_PARTS] = {"bars_prompts", "bars_responses"};
+
+	for (enum stored_part part = 0; part < STORED_PARTS; part++)
+		if (!storing->parts[part] && !config_member(retention, marks[part]))
+			storing->parts[part] = -1;
+}
+
 void row_exact_read(struct schema_walk *walk, const struct config_node *row, struct tenant *tenant)
 {
 	if (tenant->kind == TENANT_KEY)
 		read_scopes(walk, row, &tenant->item.key);
 	if (tenant->kind == TENANT_TOKEN)
 		read_bound_row(walk, row, &tenant->item.token);
+	if (tenant->kind == TENANT_WORKSPACE)
+		read_bars(config_member(config_member(row, "settings"), "retention"), &tenant->item.workspace.storing);
 	if (tenant->kind == TENANT_TEAM)
 		read_whole_budget(
 			config_member(config_member(row, "settings"), "users"), &tenant->item.team.users.budget);

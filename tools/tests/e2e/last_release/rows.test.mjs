@@ -109,7 +109,30 @@ const tests = {
     }
   },
 
-  // The last release warns of this setting, so this test comes last.
+  // The last release warns of these settings, so these tests come last.
+  async "only a false that was written at this release bars a workspace's keys from storing"({ nodes: [node, old] }) {
+    const pick = ({ budget, retention }) => [budget.daily_usd, retention.store_prompts, retention.store_responses];
+    await send(old, "POST", "workspaces", { id: "silent", budget: { daily_usd: 1 } });
+    await expectShown([node], "workspaces/silent", pick, [1, null, null]);
+    const retention = { store_prompts: true, store_responses: true },
+      { secret } = await send(node, "POST", "keys", { name: "app", workspace: "silent", retention });
+    const stores = async () => {
+      const response = await fetch(`${node.base}/v1/me`, { headers: { authorization: `Bearer ${secret}` } }),
+        { retention } = await response.json();
+      return [retention.store_prompts, retention.store_responses];
+    };
+    assert.deepEqual(await stores(), [true, true]);
+    await send(node, "PATCH", "workspaces/silent", { budget: { daily_usd: 2 }, retention: { store_prompts: false } });
+    await expectShown([old], "workspaces/silent", pick, [2, false, false]);
+    await send(old, "PATCH", "workspaces/silent", { budget: { daily_usd: 3 }, retention: { audit_days: 30 } });
+    await expectShown([node], "workspaces/silent", pick, [3, false, null]);
+    assert.deepEqual(await stores(), [false, true]);
+    await send(node, "PATCH", "workspaces/silent", { budget: { daily_usd: 4 }, retention: { store_prompts: null } });
+    await expectShown([old], "workspaces/silent", pick, [4, false, false]);
+    await send(old, "PATCH", "workspaces/silent", { budget: { daily_usd: 5 }, retention: { audit_days: 31 } });
+    await expectShown([node], "workspaces/silent", pick, [5, null, null]);
+  },
+
   async "a team's retention outlasts a change at the last release, and can be removed"({ nodes: [node, old] }) {
     const pick = ({ budget, retention }) => [budget.daily_usd, retention?.store_prompts ?? null];
     await send(node, "POST", "teams", { id: "shy", budget: { daily_usd: 1 }, retention: { store_prompts: false } });

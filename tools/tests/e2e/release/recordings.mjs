@@ -7,13 +7,15 @@ import { ASKED_AT, here, openStore } from "./stores.mjs";
 
 export const recorded = (...names) => path.join(here, ...names);
 
-// A workspace that is not stored has no retention of its own, so it shows today's defaults.
-function withNewDefaults(_, value) {
-  if (value?.object !== "workspace" || !(value.declared || value.updated_at === null)) return value;
+// A workspace that is not stored has no retention of its own, so it shows today's defaults. Those releases wrote `false`
+// where nobody had said what to store.
+function withNewDefaults(member, value) {
+  if (value?.object !== "workspace" || ["before", "after"].includes(member)) return value; // the audit log stays
   const { retention } = value;
+  for (const name of ["store_prompts", "store_responses"]) if (retention[name] === false) retention[name] = null;
+  if (!value.declared && value.updated_at !== null) return value;
   if (retention.responses_ttl_seconds === 86400) retention.responses_ttl_seconds = 30 * 86400;
   if (retention.kept_bytes === 2 ** 30) retention.kept_bytes = null;
-  for (const name of ["store_prompts", "store_responses"]) if (retention[name] === false) retention[name] = null;
   return value;
 }
 
