@@ -4,7 +4,7 @@ import type { Edits, Field } from "../lib/fields";
 import { iso } from "../lib/format";
 import { usePaused } from "../lib/hooks";
 import { nameOf } from "../lib/names";
-import { RECENT, boundMs, isMonth, monthClockMs, rangeName, useRange } from "../lib/ranges";
+import { RECENT, boundMs, isMonth, monthClockMs, ownRange, period, rangeName, useRange } from "../lib/ranges";
 import { resolve, useSuggestions } from "../lib/resolve";
 import { type Query, navigate, param, params, setParams, urlWith } from "../lib/router";
 import { chooseUtc, inUtc, localZone, toClock, zonedMinute } from "../lib/zone";
@@ -114,7 +114,7 @@ export const searchFinds = (...texts: unknown[]) => texts.join(" ").toLowerCase(
 const choose = (range: string) => setParams({ range, since: null, until: null });
 
 function MonthPicker() {
-  const chosen = !param("since") && isMonth(rangeName()) ? rangeName() : "";
+  const chosen = !ownRange().since && isMonth(rangeName()) ? rangeName() : "";
   const recent = Array.from({ length: MONTHS }, (_, ago) => iso(monthClockMs(toClock(Date.now()), -ago)).slice(0, 7));
   const title = (month: string) =>
     new Date(month).toLocaleDateString("en-US", { month: "short", year: "numeric", timeZone: "UTC" });
@@ -130,6 +130,8 @@ function MonthPicker() {
   );
 }
 
+const PERIODS = "yesterday, 2026-01-31 or 2026-01";
+
 /** `label` stands on the button while no range is chosen. */
 export function FreeRange({ label = "Custom" }: { label?: string }) {
   const range = useRange();
@@ -138,19 +140,22 @@ export function FreeRange({ label = "Custom" }: { label?: string }) {
   const shown = (ms: number) => (ms ? zonedMinute(ms) : "now");
 
   function apply(values: Record<string, unknown>) {
-    const { since, until } = values as Record<string, string | null>;
+    const { since, until, whole } = values as Record<string, string | null>;
+    if (whole && !period(whole)) throw new Error(`"${whole}" is no day or month. Write ${PERIODS}.`);
+    if (whole) return setParams({ range: null, since: whole, until: whole });
     if (since && until && since >= until) throw new Error("The range has to begin before it ends.");
     setParams({ range: null, since, until });
   }
 
   return (
     <FormOpener
-      label={param("since") && sinceMs ? `${shown(sinceMs)} to ${shown(untilMs)}` : label}
+      label={ownRange().since && sinceMs ? `${shown(sinceMs)} to ${shown(untilMs)}` : label}
       title="Custom range"
       object={{ since: time(sinceMs), until: time(untilMs) }}
       fields={[
         { path: "since", label: "From", kind: "time", required: true },
         { path: "until", label: "Before", kind: "time", hint: "Empty means until now." },
+        { path: "whole", label: "Or a whole day or month", placeholder: PERIODS },
       ]}
       submit="Apply"
       onSubmit={apply}
@@ -177,7 +182,7 @@ export function RangePicker() {
     <>
       <div class="segments" role="group" aria-label="Time range">
         {[...RECENT.keys()].map((range) => (
-          <button type="button" aria-pressed={!param("since") && range === rangeName()} onClick={() => choose(range)}>
+          <button type="button" aria-pressed={!ownRange().since && range === rangeName()} onClick={() => choose(range)}>
             {range}
           </button>
         ))}

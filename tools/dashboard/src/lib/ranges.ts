@@ -29,19 +29,38 @@ export const rangeName = () => (RECENT.has(param("range")) || isMonth(param("ran
 export const monthClockMs = (clockMs: number, later: number) =>
   Date.UTC(new Date(clockMs).getUTCFullYear(), new Date(clockMs).getUTCMonth() + later);
 
-/** Takes a bound as the gateway does: RFC 3339, a day or Unix seconds. */
+/** The clock time at which `today`, `yesterday`, 2026-01-31 or 20260131 begins. NaN for any other text. */
+function dayClockMs(name: string) {
+  const ago = ["today", "yesterday"].indexOf(name);
+  const date = ago < 0 ? name.replace(/^(2\d{3})(\d\d)(\d\d)$/, "$1-$2-$3") : day(toClock(Date.now()) - ago * DAY_MS);
+  const startMs = Date.parse(date);
+  return startMs && day(startMs) === date ? startMs : NaN;
+}
+
+/** The whole day or month that the text names, in the zone that pages show. */
+export function period(name: string): Range | undefined {
+  const startMs = isMonth(name) ? Date.parse(name) : dayClockMs(name);
+  const endMs = isMonth(name) ? monthClockMs(startMs, 1) : startMs + DAY_MS;
+  return startMs ? { since: iso(fromClock(startMs)), until: iso(fromClock(endMs)) } : undefined;
+}
+
+/** The bounds in the URL, which may be empty. As with a command's options, `until` includes a day or a month. */
+export function ownRange(): Range {
+  const oneDay = dayClockMs(param("range")) ? param("range") : "";
+  const bound = (name: keyof Range) => period(param(name) || oneDay)?.[name] ?? param(name);
+  return { since: bound("since"), until: bound("until") };
+}
+
+/** Takes a bound as the gateway does: RFC 3339 or Unix seconds. */
 export const boundMs = (bound: Query[string]) => Number(bound) * 1000 || Date.parse(String(bound));
 
-function named(name: string): Range {
-  const startMs = RECENT.get(name)?.();
-  const month = (later: number) => iso(fromClock(monthClockMs(Date.parse(name), later)));
-  return startMs ? { since: iso(startMs), until: "" } : { since: month(0), until: month(1) };
-}
+const named = (name: string): Range => period(name) ?? { since: iso(RECENT.get(name)?.() ?? 0), until: "" };
 
 /** A relative range stands still until it is chosen again or the page is refreshed. */
 export function useRange(): Range {
   const { since, until } = useMemo(() => named(rangeName()), [rangeName(), revision.value, inUtc.value]);
-  return param("since") ? { since: param("since"), until: param("until") } : { since, until: param("until") || until };
+  const own = ownRange();
+  return own.since ? own : { since, until: own.until || until };
 }
 
 export const spanMs = ({ since, until }: Query) => (until ? boundMs(until) : Date.now()) - boundMs(since);

@@ -7,7 +7,8 @@ import { sentence, words } from "../lib/format";
 import { useList } from "../lib/hooks";
 import { getPath, leaves, printJson } from "../lib/json";
 import { isId, nameOf } from "../lib/names";
-import { param, params, setParams, withQuery } from "../lib/router";
+import { ownRange } from "../lib/ranges";
+import { params, setParams, withQuery } from "../lib/router";
 import { zoned } from "../lib/zone";
 
 interface Entry {
@@ -57,7 +58,7 @@ function Details({ entry }: { entry: Entry }) {
 }
 
 export function Audit() {
-  const path = withQuery("/admin/audit", params([...FILTERS, "since", "until"]));
+  const path = withQuery("/admin/audit", { ...params(FILTERS), ...ownRange() });
   const list = useList<Entry>(path);
   return (
     <Page
@@ -66,7 +67,9 @@ export function Audit() {
       actions={
         <>
           <FreeRange label="Choose a time" />
-          {param("since") && <button onClick={() => setParams({ since: null, until: null })}>Any time</button>}
+          {ownRange().since && (
+            <button onClick={() => setParams({ range: null, since: null, until: null })}>Any time</button>
+          )}
           <ZoneSwitch />
         </>
       }

@@ -11,7 +11,7 @@ import { count, counted, sentence, sum, words } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import { useKeys } from "../lib/objects";
 import { GUARDRAIL_FIELDS } from "../lib/policies";
-import { rangeName, useRange } from "../lib/ranges";
+import { useRange } from "../lib/ranges";
 import { pageUrl, params, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 
@@ -77,7 +77,7 @@ function Counts({ title, about, groups }: { title: string; about: string; groups
 
   function link({ name }: { name: string }) {
     const cause = name.replace(BLOCKED, "");
-    const href = pageUrl("receipts", { guardrail: name, range: rangeName(), ...params(["since", "until"]) });
+    const href = pageUrl("receipts", { guardrail: name, ...params(["range", "since", "until"]) });
     return <Named name={<a href={href}>{labelOf(cause)}</a>} detail={cause.includes(".") && cause} />;
   }
 

@@ -72,6 +72,39 @@ export const reading = {
     await tab.click("Use UTC");
   },
 
+  async "a URL and the free range take yesterday, a day and a month, and an end includes them"(tab, world) {
+    const dayOf = (ms) => new Date(ms + AHEAD_MS).toISOString().slice(0, 10),
+      days = (await receiptsOf(world)).map(({ timestamp }) => dayOf(Date.parse(timestamp)));
+    const count = (first, last) => number(days.filter((day) => day >= first && day <= last).length);
+    const [first, last, month] = [days[2000], days[1000], days[2000].slice(0, 7)];
+    const expectRequests = (expected) => tab.comesTo(() => tab.fact("Requests"), expected);
+    await tab.open("cost?by=day");
+    await tab.click("Custom");
+    await tab.submit({ "Or a whole day or month": "2026-02-30" }, "Apply");
+    await tab.sees("is no day or month");
+    await tab.submit({ "Or a whole day or month": first }, "Apply");
+    await expectRequests(count(first, first));
+    for (const [query, expected] of [
+      [`since=${first}&until=${last}`, count(first, last)],
+      [`since=${first.replaceAll("-", "")}&until=today`, count(first, "9")],
+      [`since=${month}&until=${month}`, count(month, `${month}-31`)],
+      [`range=${last}`, count(last, last)],
+    ]) {
+      await tab.open(`cost?by=day&${query}`, null);
+      await expectRequests(expected);
+    }
+    for (const page of ["cost", "audit"]) {
+      const yesterday = () => Date.parse(dayOf(Date.now())) - AHEAD_MS - 86400e3,
+        before = yesterday(); // midnight may pass
+      const [asked] = await Promise.all([
+        tab.page.waitForRequest(/admin.*since=.*until=/),
+        tab.open(`${page}?since=yesterday&until=yesterday`, null),
+      ]);
+      const [since, until] = ["since", "until"].map((name) => Date.parse(new URL(asked.url()).searchParams.get(name)));
+      assert.ok([before, yesterday()].includes(since) && until === since + 86400e3, asked.url());
+    }
+  },
+
   async "a replay tells its range in the zone in which it was chosen"(tab) {
     await tab.open("what-if?ask=yaml");
     await tab.click("7d");
