@@ -289,6 +289,20 @@ static void a_plain_call_grows_by_64_bytes_at_most(void **state)
 	assert_in_range(receipt_encode(&r, record, sizeof(record)) - before, 1, 64);
 }
 
+static void an_external_id_adds_its_length_and_two_bytes_at_most(void **)
+{
+	static char record[RECEIPT_BYTES_MAX];
+	struct receipt r;
+	int without;
+
+	fill_usual(&r);
+	without = receipt_encode(&r, record, sizeof(record));
+	for (size_t bytes = 1; bytes <= RECEIPT_EXTERNAL_ID_BYTES_MAX; bytes++) {
+		r.external_id = slice_of(long_text, bytes);
+		assert_int_equal(receipt_encode(&r, record, sizeof(record)) - without, bytes + 1 + (bytes > 126));
+	}
+}
+
 static void prints_items_that_add_up(void **state)
 {
 	struct receipt r = {.provider_cost_nusd = 2402};
@@ -517,6 +531,7 @@ int main(void)
 		cmocka_unit_test(reads_and_writes_the_records_of_the_release),
 		cmocka_unit_test(reads_records_of_version_6),
 		cmocka_unit_test(a_plain_call_grows_by_64_bytes_at_most),
+		cmocka_unit_test(an_external_id_adds_its_length_and_two_bytes_at_most),
 		cmocka_unit_test(prints_items_that_add_up),
 		cmocka_unit_test(shows_items_without_room_as_one),
 		cmocka_unit_test(refuses_unknown_versions),
