@@ -120,7 +120,7 @@ void retention_rules_sort(struct retention_rule *rules, unsigned count)
 		qsort(rules, count, sizeof(*rules), compare_rules);
 }
 
-static uint32_t days_of(const struct retention_rules *rules, struct slice workspace)
+uint32_t retention_days_of(const struct retention_rules *rules, struct slice workspace)
 {
 	const struct retention_rule *rule =
 		rules->count ? bsearch(&workspace, rules->rules, rules->count, sizeof(*rules->rules), compare_rule)
@@ -210,7 +210,7 @@ static struct choice choose(struct pass *pass, const struct block_view *view)
 		bool known = record.size && receipt_decode(record, receipt) == 0;
 
 		retention->keep[i] =
-			record.size && !(known && days_of(pass->rules, receipt->workspace) <= pass->class.days);
+			record.size && !(known && retention_days_of(pass->rules, receipt->workspace) <= pass->class.days);
 		choice.left += retention->keep[i];
 		if (!known)
 			continue;

@@ -36,6 +36,7 @@ struct retention_rules {
 };
 
 void retention_rules_sort(struct retention_rule *rules, unsigned count);
+uint32_t retention_days_of(const struct retention_rules *rules, struct slice workspace);
 
 int retention_open(struct retention **retention, struct kv *kv, struct commit *commit); /* 0, -ENOMEM */
 void retention_close(struct retention *retention);

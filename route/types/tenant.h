@@ -112,6 +112,13 @@ struct workspace_settings {
 	struct guardrails guardrails;
 };
 
+static inline uint32_t stored_content_days(const struct workspace_settings *workspace)
+{
+	const uint32_t days = workspace->content_days;
+
+	return days && days < workspace->receipts_days ? days : workspace->receipts_days;
+}
+
 /* What the company's coding agents fetch from the gateway. */
 struct agent_settings {
 	char *claude_code; /* a JSON object; NULL: none */

@@ -1,1 +1,1 @@
-obj-y += entry.o history.o vault_thread.o presence.o rescue.o shares.o vault.o
+obj-y += entry.o history.o vault_thread.o presence.o rescue.o shares.o shorten.o vault.o

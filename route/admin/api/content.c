@@ -91,7 +91,7 @@ static void answer_content(struct request *request, const struct sealed_name *na
 	}
 }
 
-/* A row keeps the lifetime that it was written with, but a `content_days` that was lowered since holds too. */
+/* A lowered `content_days` hides content at once, although only a sweep erases it. */
 static bool has_ended(const struct request *request, const struct sealed_name *name)
 {
 	const struct workspace_settings *workspace =

@@ -85,13 +85,6 @@ static inline uint32_t stored_responses_ttl_s(const struct workspace_settings *w
 	return workspace ? workspace->responses_ttl_s : DEFAULT_S;
 }
 
-static inline uint32_t stored_content_days(const struct workspace_settings *workspace)
-{
-	const uint32_t days = workspace->content_days;
-
-	return days && days < workspace->receipts_days ? days : workspace->receipts_days;
-}
-
 static inline enum stored_progress stored_refuse(struct api_error *refusal, struct api_error error)
 {
 	*refusal = error;

@@ -73,7 +73,7 @@ bool draft_may_set_storing(struct draft *d, const void *after, const void *befor
 	for (enum stored_part part = 0; part < STORED_PARTS; part++) {
 		bool is_set = storing_of(d, after).parts[part] != storing_of(d, before).parts[part];
 		bool is_moved =
-			d->ask->kind == TENANT_KEY && before && stores(d, after, part) && !stores(d, before, part);
+			d->ask->kind == TENANT_KEY && before && stores(d, after, part) != stores(d, before, part);
 
 		if (is_set || is_moved)
 			return draft_refuse(d, 403,

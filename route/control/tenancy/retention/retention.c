@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { RECORDS_A_WRITE = 512, ROW_BYTES = 40 };
+enum { RECORDS_A_WRITE = 512, ROW_BYTES = 48 };
 
 #define CLOCK_ID SLICE("/clock")
 #define SAVE_NS (600 * NS_PER_S)
@@ -73,6 +73,10 @@ static bool load_row(void *context, struct slice id, struct slice value)
 	known->kept_bytes = unpack_u64(&u);
 	known->hidden_row_ns = unpack_u64(&u);
 	known->left_ns = unpack_u64(&u);
+	known->content_days = unpack_u32(&u);
+	known->longest_content_days = unpack_u32(&u);
+	if (!known->content_days) /* up to release 0.7.0, content lasted as long as its receipt */
+		known->content_days = known->longest_content_days = known->receipts_days;
 	if (!known->exists && !known->left_ns) { /* an earlier release kept no date */
 		known->left_ns = clock_wall_ns();
 		known->unsaved = true;
@@ -185,6 +189,8 @@ static void add_workspace(struct retention_write *batch, struct slice id, struct
 	pack_u64(&p, known->kept_bytes);
 	pack_u64(&p, known->hidden_row_ns);
 	pack_u64(&p, known->left_ns);
+	pack_u32(&p, known->content_days);
+	pack_u32(&p, known->longest_content_days);
 	add_row(batch, id, &p);
 	known->unsaved = false;
 }
@@ -241,6 +247,9 @@ static void learn_workspace(
 	known->declared = declared;
 	learn_days(known, &known->receipts_days, workspace->receipts_days, shorten);
 	learn_days(known, &known->audit_days, workspace->audit_days, shorten);
+	tenancy->retention.content_just_lowered |= shorten && stored_content_days(workspace) < known->content_days;
+	learn_days(known, &known->content_days, stored_content_days(workspace), shorten);
+	learn_days(known, &known->longest_content_days, known->content_days, false);
 }
 
 void tenancy_retention_learn(struct tenancy *tenancy, bool shorten)

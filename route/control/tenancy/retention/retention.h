@@ -4,7 +4,8 @@
  *
  *   RECORDS_RETENTION  "/clock"     u64 time, u64 doubted, u64 doubted for, u64 since the sweep (nanoseconds)
  *                      a workspace  u32 receipts_days, u32 audit_days, u8 exists, u8 declared,
- *                                   u64 kept_bytes, u64 hidden_row_ns, u64 left_ns; older rows end earlier
+ *                                   u64 kept_bytes, u64 hidden_row_ns, u64 left_ns,
+ *                                   u32 content_days, u32 longest_content_days; older rows end earlier
  */
 #ifndef ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
 #define ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
@@ -12,13 +13,15 @@
 #include "core/trie.h"
 #include "route/control/tenancy/retention/trusted_clock.h"
 #include "store/retention.h"
+#include "store/vault/shorten.h"
 
 struct tenancy;
 struct tenancy_ask;
 
 /* A longer retention applies at once, and a shorter one only after a sweep has seen it. */
 struct known_workspace {
-	uint32_t receipts_days, audit_days;
+	uint32_t receipts_days, audit_days, content_days;
+	uint32_t longest_content_days;      /* that stored content may still have, until a sweep has shortened it */
 	uint64_t kept_bytes, hidden_row_ns; /* see chosen.h */
 	uint64_t left_ns;                   /* when it last ceased to exist; 0: never */
 	bool exists;
@@ -33,6 +36,7 @@ struct tenancy_retention {
 	uint64_t started_ns, ticked_ns, saved_ns; /* monotonic */
 	bool all_known;                           /* `workspaces` includes all those of the current configuration */
 	bool unsaved, ahead;
+	bool content_just_lowered;     /* Calls in flight may still store content for its former lifetime. */
 	struct retention_write *write; /* NULL: no write in flight */
 	_Atomic uint64_t ahead_s;      /* any thread may read it */
 	atomic_bool unshared;          /* A long retention may have changed. The cluster's thread clears this. */
@@ -42,6 +46,8 @@ struct tenancy_sweep {
 	bool running;
 	uint64_t now_ns; /* by the trusted clock */
 	uint64_t receipts, audit_records;
+	struct content_shortening shortening;
+	int shortening_result;
 	struct store_retention blanking;
 	struct retention_rule *list;
 	struct retention_rules rules;

@@ -1,6 +1,7 @@
 /*
  * Erases the audit records and then the receipts that have expired by the trusted clock, after each hour of running and
- * on an operator's request. The store's thread erases a few at a time (store/retention.h).
+ * on an operator's request. The store's thread erases a few at a time (store/retention.h). Stored content expires by
+ * itself, but where its lifetime was lowered a sweep shortens it.
  */
 #include "route/control/tenancy/internal.h"
 
@@ -72,10 +73,11 @@ static void on_step(struct store_retention *step)
 	if (step->result > 0)
 		store_retention_start(tenancy->store, step);
 	else
-		finish(tenancy, step->result == 0);
+		finish(tenancy, step->result == 0 && tenancy->sweep.shortening_result == 0);
 }
 
-static void sweep_receipts(struct tenancy *tenancy)
+/* Makes the sweep's rules from all known workspaces. False: it cannot, and has ended the sweep. */
+static bool make_rules(struct tenancy *tenancy, uint32_t (*days_of)(const struct known_workspace *), uint32_t rest_days)
 {
 	const struct trie *known = &tenancy->retention.workspaces;
 	struct tenancy_sweep *sweep = &tenancy->sweep;
@@ -85,16 +87,66 @@ static void sweep_receipts(struct tenancy *tenancy)
 	sweep->list = list ? list : sweep->list;
 	if (!list || !tenancy->retention.all_known) {
 		finish(tenancy, false);
-		return;
+		return false;
 	}
 	for (const struct trie_entry *at = trie_first(known); at; at = trie_after(known, at->name))
-		list[count++] =
-			(struct retention_rule){at->name, ((const struct known_workspace *)at->value)->receipts_days};
+		if (days_of(at->value))
+			list[count++] = (struct retention_rule){at->name, days_of(at->value)};
 	retention_rules_sort(list, count);
-	sweep->rules = (struct retention_rules){list, count, RECEIPTS_DAYS_MOST};
+	sweep->rules = (struct retention_rules){list, count, rest_days};
+	return true;
+}
+
+static uint32_t receipts_days_of(const struct known_workspace *known)
+{
+	return known->receipts_days;
+}
+
+static void sweep_receipts(struct tenancy *tenancy)
+{
+	struct tenancy_sweep *sweep = &tenancy->sweep;
+
+	if (!make_rules(tenancy, receipts_days_of, RECEIPTS_DAYS_MOST))
+		return;
 	sweep->blanking = (struct store_retention){
 		.shard = &tenancy->shard, .done = on_step, .rules = &sweep->rules, .now_ns = sweep->now_ns};
 	store_retention_start(tenancy->store, &sweep->blanking);
+}
+
+/* Unless the workspaces note the result here, the next sweep makes the pass again. */
+static void on_shortened(struct content_shortening *shortening, int result)
+{
+	struct tenancy *tenancy = container_of(shortening, struct tenancy, sweep.shortening);
+	const struct retention_rules *rules = shortening->rules;
+
+	tenancy->sweep.shortening_result = result;
+	for (unsigned i = 0; i < rules->count && result == 0 && !tenancy->retention.content_just_lowered; i++) {
+		struct known_workspace *known = trie_get(&tenancy->retention.workspaces, rules->rules[i].workspace);
+
+		known->longest_content_days = known->content_days;
+		known->unsaved = true;
+	}
+	sweep_receipts(tenancy);
+}
+
+static uint32_t lowered_content_days_of(const struct known_workspace *known)
+{
+	return known->content_days < known->longest_content_days ? known->content_days : 0;
+}
+
+/* Content is found through its receipts, so this comes before those are erased. */
+static void sweep_content(struct tenancy *tenancy)
+{
+	struct tenancy_sweep *sweep = &tenancy->sweep;
+
+	if (!make_rules(tenancy, lowered_content_days_of, 0))
+		return;
+	sweep->shortening =
+		(struct content_shortening){.rules = &sweep->rules, .now_ns = sweep->now_ns, .done = on_shortened};
+	if (sweep->rules.count)
+		content_shortening_start(tenancy->store, &sweep->shortening, &tenancy->shard);
+	else
+		on_shortened(&sweep->shortening, 0);
 }
 
 /*
@@ -108,11 +160,12 @@ void tenancy_sweep_if_due(struct tenancy *tenancy)
 	if (sweep->running || (list_empty(&sweep->next_asks) && tenancy->retention.since_sweep_ns < SWEEP_NS))
 		return;
 	list_append_all(&sweep->asks, &sweep->next_asks);
+	tenancy->retention.content_just_lowered = false;
 	tenancy_retention_learn(tenancy, !list_empty(&sweep->asks));
 	sweep->running = true;
 	sweep->now_ns = trusted_clock_ns(&tenancy->retention.clock, tenancy_wall_ns(tenancy));
 	sweep->receipts = sweep->audit_records = 0;
-	tenancy_prune(tenancy, sweep_receipts);
+	tenancy_prune(tenancy, sweep_content);
 }
 
 void tenancy_sweep_ask(struct tenancy *tenancy, struct tenancy_ask *ask)

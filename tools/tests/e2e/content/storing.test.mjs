@@ -1,12 +1,16 @@
 // Whose prompts and responses are stored, who may decide that, for how long, and whose each span is.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import fs from "node:fs";
 import http from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { metric, receiptOf } from "../support/admin.mjs";
-import { until } from "../support/harness.mjs";
+import { chat, run, until } from "../support/harness.mjs";
 import { CHAT, openTimed } from "../support/timed_world.mjs";
 
-const DAY_S = 86400;
+const DAY_S = 86400,
+  CALLS_AT_ONCE = 50, // fewer than may wait for the store
+  OLD_CALLS = 600; // more than a sweep takes in one step
 // Each key has its place, its own setting, and whether its prompts and its responses are stored.
 const KEYS = {
   plain: ["", false, false],
@@ -61,13 +65,40 @@ async function call(world, key, content, more) {
 const contentOf = (world, id) => world.admin("GET", `/receipts/${id}/content`);
 const rows = (world) => metric(world, "tollgate_sealed_rows");
 
+const sweep = async (world) => {
+  const today = new Date(1000 * world.nowS()).toISOString().slice(0, 10);
+  assert.equal((await world.admin("POST", `/retention/sweep?confirm_date=${today}`)).status, 200);
+};
+
+// Goes on with the store that a backup restores, and returns the bytes of that backup's files.
+async function restoreFromBackup(world) {
+  const backups = fs.mkdtempSync(`${world.folder}/backups`);
+  const tollgate = async (command) => {
+    const { code, stderr } = await run(`${world.build}/tollgate`, [command, backups, "-d", world.data], world.env);
+    assert.equal(code, 0, stderr);
+  };
+  await tollgate("backup");
+  await world.stop();
+  fs.rmSync(world.data, { recursive: true });
+  await tollgate("restore");
+  await world.start();
+  return bytesIn(backups);
+}
+
+const bytesIn = (folder) =>
+  fs
+    .readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => fs.readFileSync(`${entry.parentPath}/${entry.name}`, "latin1"))
+    .join();
+
 const tests = {
-  async "a false at any place holds, and the store, the spans and the key's holder agree"(world) {
+  async "a false at any place holds, and the store, its backup, the spans and the key's holder agree"(world) {
     const ids = {};
     for (const name of Object.keys(KEYS))
       ids[name] = [
-        await call(world, secretOf(name), `typed by ${name}`),
-        await call(world, secretOf(name), `typed by ${name}`, { stream: true }),
+        await call(world, secretOf(name), `TYPED~BY~${name}`, { metadata: { trace_id: "OWN#LABEL" } }),
+        await call(world, secretOf(name), `TYPED~BY~${name}`, { stream: true }),
       ];
     const expectedRows = 2 * Object.values(KEYS).filter(([, prompts, responses]) => prompts || responses).length;
     await until(async () => (await rows(world)) >= expectedRows, "the stored rows");
@@ -75,13 +106,24 @@ const tests = {
       () => world.exported().split("gen_ai.operation.name").length > 2 * Object.keys(KEYS).length,
       "all spans",
     );
-    assert.equal(await rows(world), expectedRows);
+    // Content is encrypted, so each row is read through the gateway, and none may be left over.
+    const expectStored = async (files) => {
+      assert.ok(files.includes("OWN#LABEL"), "compression hides such words from this search");
+      assert.ok(!files.includes("TYPED~BY"), "a prompt lies in the open");
+      assert.equal(await rows(world), expectedRows);
+      for (const [name, [, prompts, responses]] of Object.entries(KEYS))
+        for (const id of ids[name]) {
+          const { json, text } = await contentOf(world, id);
+          assert.deepEqual([text.includes(`TYPED~BY~${name}`), !!json.response], [prompts, responses], name);
+        }
+    };
+    await world.stop();
+    const files = bytesIn(world.data);
+    await world.start();
+    await expectStored(files);
+    await expectStored(await restoreFromBackup(world));
     for (const [name, [, prompts, responses]] of Object.entries(KEYS)) {
-      for (const id of ids[name]) {
-        const { json } = await contentOf(world, id);
-        assert.deepEqual([!!json.request, !!json.response], [prompts, responses], name);
-      }
-      assert.equal(world.exported().includes(`typed by ${name}`), prompts, name);
+      assert.equal(world.exported().includes(`TYPED~BY~${name}`), prompts, name);
       const { json } = await world.ask("/v1/me", undefined, { key: secretOf(name), method: "GET" });
       const days = json.key.workspace === "all" ? 90 : 7;
       assert.deepEqual(json.retention, {
@@ -130,6 +172,7 @@ const tests = {
     await world.admin("POST", "/teams", { id: "made", retention: { store_prompts: false } });
     const { id } = (await world.admin("POST", "/keys", { name: "made" })).json;
     const stored = (await world.admin("POST", "/keys", { name: "stored", retention })).json;
+    const member = (await world.admin("POST", "/keys", { name: "member", team: "open" })).json;
     for (const settings of [{ role: "developer" }, { role: "admin", workspaces: ["default"] }]) {
       const key = await tokenOf(settings),
         ask = async (method, path, body) => (await world.ask(`/admin${path}`, body, { method, key })).status;
@@ -137,6 +180,9 @@ const tests = {
         ["POST", "/keys", { name: "new", retention }],
         ["PATCH", `/keys/${id}`, { retention }],
         ["PATCH", `/keys/${id}`, { team: "open" }],
+        ["PATCH", `/keys/${member.id}`, { team: null }],
+        ["PATCH", `/keys/${member.id}`, { team: "made" }],
+        ["PATCH", `/keys/${stored.id}`, { team: "made" }],
         ["PATCH", `/keys/${stored.id}`, { retention: null }],
         ["PATCH", "/teams/made", { retention: { store_prompts: null } }],
         ["DELETE", "/teams/made"],
@@ -144,6 +190,11 @@ const tests = {
         assert.equal(await ask(...request), 403, JSON.stringify([settings, request]));
       assert.equal(await ask("PATCH", `/keys/${stored.id}`, { limits: { rpm: 99 } }), 200);
     }
+    await world.admin("POST", "/teams", { id: "also", retention });
+    const lead = await tokenOf({ role: "admin", teams: ["open", "made", "also"] }),
+      move = async (team) =>
+        (await world.ask(`/admin/keys/${member.id}`, { team }, { method: "PATCH", key: lead })).status;
+    assert.deepEqual([await move("made"), await move("also")], [403, 200]);
     const key = await tokenOf({ role: "admin" }),
       isStored = async () =>
         (await world.ask("/v1/me", undefined, { key: stored.secret, method: "GET" })).json.retention.store_prompts;
@@ -172,13 +223,72 @@ const tests = {
         [200, 200],
       ],
     );
-    await world.admin(
-      "POST",
-      `/retention/sweep?confirm_date=${new Date(1000 * world.nowS()).toISOString().slice(0, 10)}`,
+    await sweep(world);
+    await world.admin("PATCH", "/workspaces/later", { retention: { content_days: null } });
+    assert.deepEqual(await statuses("/content"), [404, 404]);
+    await restoreFromBackup(world);
+    assert.deepEqual(
+      [await statuses("/content"), await statuses("")],
+      [
+        [404, 404],
+        [200, 200],
+      ],
     );
-    await world.pass(120);
-    await until(() => metric(world, "tollgate_sealed_expired_total"), "erased rows");
+  },
+
+  async "a workspace's stored false bars its keys also after a restart"(world) {
+    await world.admin("POST", "/workspaces", { id: "barring", retention: { store_responses: false } });
+    const retention = { store_prompts: true, store_responses: true },
+      { secret } = (await world.admin("POST", "/keys", { name: "both", workspace: "barring", retention })).json;
+    await world.restart();
+    const { json } = await world.ask("/v1/me", undefined, { key: secret, method: "GET" });
+    assert.deepEqual([json.retention.store_prompts, json.retention.store_responses], [true, false]);
   },
 };
 
-export const suites = [{ name: "storing", open, tests }];
+// A world of its own has no other rows, which would expire meanwhile.
+const lowering = {
+  async "a lowered lifetime erases older content with the second sweep, and younger content in its time"(world) {
+    const secrets = {};
+    for (const id of ["content", "receipts", "kept"]) {
+      await world.admin("POST", "/workspaces", { id, retention: { store_prompts: true } });
+      secrets[id] = (await world.admin("POST", "/keys", { name: id, workspace: id })).json.secret;
+    }
+    const callAll = () => Promise.all(Object.values(secrets).map((secret) => call(world, secret, "Hi")));
+    const rowsComeTo = (count) => until(async () => (await rows(world)) === count, `${count} rows`);
+    // Sweeps start on a tick each second. At this pace the test times out before a week has passed.
+    const passUntilRows = (count, id) =>
+      until(async () => {
+        await world.pass(1800);
+        await sleep(1000);
+        await contentOf(world, id); // wakes the thread that erases
+        return (await rows(world)) === count;
+      }, `${count} rows`);
+    await callAll();
+    for (let made = CALLS_AT_ONCE; made <= OLD_CALLS; made += CALLS_AT_ONCE) {
+      await Promise.all(
+        Array.from({ length: CALLS_AT_ONCE }, () => world.ask(CHAT, chat("m"), { key: secrets.content })),
+      );
+      await rowsComeTo(made + 3);
+    }
+    await world.pass(8 * DAY_S);
+    const young = await callAll();
+    await rowsComeTo(OLD_CALLS + 6);
+    await sweep(world);
+    await world.admin("PATCH", "/workspaces/content", { retention: { content_days: 7 } });
+    await world.admin("PATCH", "/workspaces/receipts", { retention: { receipts_days: 7 } });
+    await world.restart();
+    await passUntilRows(4, young[2]);
+    for (const id of young) assert.equal((await contentOf(world, id)).status, 200);
+    await world.pass(7 * DAY_S);
+    await sweep(world);
+    await passUntilRows(2, young[2]);
+    assert.equal((await contentOf(world, young[2])).status, 200);
+    assert.equal((await world.admin("GET", `/receipts/${young[0]}`)).status, 200);
+  },
+};
+
+export const suites = [
+  { name: "storing", open, tests },
+  { name: "storing, lowered", open, tests: lowering },
+];
