@@ -15,7 +15,6 @@ enum {
 	UNKNOWN_TOKENS = 262144,    /* of output, that a model without a known limit may write */
 	SMALL_MODEL_TOKENS = 16384, /* sim/one's limit */
 	STOPPING_MS = 300,          /* until a provider notices a disconnect */
-	USUAL_TOKENS_PER_S = 1000,
 	MONEY_WAIT_S = 225,
 };
 
@@ -173,7 +172,7 @@ static int64_t could_have_made_nusd(const struct scenario *s, const struct call 
 		tokens += attempt->figures.completion + attempt->sent_bytes;
 	}
 	tokens += ((int64_t)((end_ns - call->sent_ns) / NS_PER_MS) + tries * STOPPING_MS) *
-		  MAX(MAX(agents->tokens_per_s[0], agents->tokens_per_s[1]), USUAL_TOKENS_PER_S) / 1000;
+		  MAX(agents->tokens_per_s[0], agents->tokens_per_s[1]) / 1000;
 	return (tries - 1) * most_nusd_of(s, call, prompt_bytes, 0) + most_nusd_of(s, call, prompt_bytes, tokens);
 }
 
@@ -192,5 +191,6 @@ int64_t fairness_may_hold_nusd(const struct scenario *s, const struct call *call
 		return could_have_made_nusd(s, call, UINT64_MAX);
 	if (!is_killed && !call->booked_estimate)
 		return 0;
-	return could_have_made_nusd(s, call, call_is_stream(call) ? stream_end_ns(s, call) : UINT64_MAX);
+	return could_have_made_nusd(
+		s, call, s->terms.spending.agents.on && call_is_stream(call) ? stream_end_ns(s, call) : UINT64_MAX);
 }
