@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <linux/sock_diag.h>
 #include <linux/sockios.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,13 +76,26 @@ int ring_open_backend(struct ring **out, const struct ring_backend *backend, con
 	return rc;
 }
 
+/* The kernel gives back a closed ring's locked memory only a little later, be it a probe's or an earlier process's. */
+static int open_uring(struct ring **ring, const struct ring_options *options, char *why, size_t why_bytes)
+{
+	enum { TRY_COUNT = 40, PAUSE_MS = 50 };
+	unsigned try_count = 0;
+	int rc;
+
+	while ((rc = ring_open_backend(ring, &uring_backend, options, why, why_bytes)) == -ENOMEM &&
+		++try_count < TRY_COUNT)
+		poll(NULL, 0, PAUSE_MS);
+	return rc;
+}
+
 int ring_open(struct ring **ring, const struct ring_options *options, char *why, size_t why_bytes)
 {
 	assert((options->buffer_count & (options->buffer_count - 1)) == 0);
 	assert(options->buffer_count > 0);
 	assert(options->buffer_count <= 32768);
 	if (!(options->without & RING_IO_URING)) {
-		int rc = ring_open_backend(ring, &uring_backend, options, why, why_bytes);
+		int rc = open_uring(ring, options, why, why_bytes);
 
 		/* Other errors are a lack of memory or descriptors, which should not change the backend of one ring. */
 		if (rc != -ENOSYS && rc != -EPERM && rc != -EACCES && rc != -EINVAL)
@@ -208,6 +223,15 @@ bool ring_has_unsent(struct ring *, int socket)
 	int bytes = 0;
 
 	return ioctl(socket, SIOCOUTQNSD, &bytes) == 0 && bytes > 0;
+}
+
+size_t ring_unread_bytes(struct ring *, int socket)
+{
+	uint32_t memory[SK_MEMINFO_VARS] = {};
+	socklen_t bytes = sizeof(memory);
+
+	getsockopt(socket, SOL_SOCKET, SO_MEMINFO, memory, &bytes); /* A failure leaves the zeros. */
+	return memory[SK_MEMINFO_RMEM_ALLOC];
 }
 
 void ring_close_socket(struct ring *ring, int socket, bool reset)

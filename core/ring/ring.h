@@ -96,6 +96,12 @@ static inline const char *ring_backend_name(uint32_t features)
 int ring_try_io_uring(char *why, size_t why_bytes);
 
 /*
+ * How many such rings of io_uring the locked memory has room for now, up to `wanted_count`. Some kernels count their
+ * queues against RLIMIT_MEMLOCK, for all of a user's processes together. If it is fewer, `why` tells the cure.
+ */
+unsigned ring_count_lockable(const struct ring_options *options, unsigned wanted_count, char *why, size_t why_bytes);
+
+/*
  * Opens a ring, disabled: the thread that will run it calls ring_enable() first. On failure `why` tells a person what
  * is wrong and what cures it. The ring runs on epoll if RING_IO_URING is masked, or if the host lacks or forbids it.
  */
@@ -185,6 +191,9 @@ bool ring_has_unacknowledged(struct ring *ring, int socket);
 
 /* Likewise, whether the kernel has taken bytes that it has not yet put on the network. */
 bool ring_has_unsent(struct ring *ring, int socket);
+
+/* The memory that the kernel holds for bytes that a socket has received, and nobody has read. A system call. */
+size_t ring_unread_bytes(struct ring *ring, int socket);
 
 /* Ends an operation early: its callback comes with -ECANCELED, or with what it had become by then. */
 void ring_cancel(struct ring *ring, struct op *op);

@@ -173,6 +173,12 @@ bool ring_has_unsent(struct ring *ring, int socket)
 	return false;
 }
 
+size_t ring_unread_bytes(struct ring *ring, int socket)
+{
+	open_socket(ring, socket);
+	return 0; /* The simulated network takes none of the gateway's memory. */
+}
+
 void ring_cancel(struct ring *ring, struct op *op)
 {
 	assert(op->in_flight);

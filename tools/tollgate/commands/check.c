@@ -65,11 +65,13 @@ static void warn_of_exposure(void *context, const char *line)
 }
 
 /* The file may be meant for another host, so what this one lacks is no error. */
-static void print_io(enum io_choice choice)
+static void print_io(const struct settings *settings)
 {
+	struct host_plan plan;
 	struct host_io io;
 
-	if (host_choose_io(&io, choice) < 0)
+	host_plan(&plan, settings);
+	if (host_choose_io(&io, settings->shards.io, &plan, false) < 0)
 		printf("; this host could not start on %s\n", io.why);
 	else if (io.why[0])
 		printf("; this host would use epoll instead of %s\n", io.why);
@@ -110,7 +112,7 @@ static int check_config(const char *path, bool strict)
 		printf("; %u warning%s, see above", reader.warnings, reader.warnings == 1 ? "" : "s");
 	if (reader.exposures)
 		printf("; %u open, see above", reader.exposures);
-	print_io(settings->shards.io);
+	print_io(settings);
 	settings_free(settings);
 	return good ? CLI_DONE : CLI_FAILED;
 }

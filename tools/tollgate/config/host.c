@@ -1,5 +1,6 @@
 #include "tools/tollgate/config/host.h"
 
+#include <errno.h>
 #include <libgen.h>
 #include <limits.h>
 #include <sched.h>
@@ -20,10 +21,44 @@
 
 enum { DISK_PARTS = 4 }; /* the shards' files take one of these, and another during an upgrade */
 
-int host_choose_io(struct host_io *io, enum io_choice choice)
+/* The other threads' small rings, counted in those of a shard: one for each four shards, and two for the node. */
+enum { SHARDS_PER_FURTHER_RING = 4, NODE_RINGS = 2 };
+
+const struct ring_options host_shard_ring = {
+	.entry_count = 1024, .buffer_count = CONFIG_RECEIVE_BUFFERS, .buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES};
+
+static unsigned rings_of(unsigned shard_count)
+{
+	return shard_count + howmany(shard_count, SHARDS_PER_FURTHER_RING) + NODE_RINGS;
+}
+
+/* The default number of shards leaves room for the second process of an upgrade. Returns 0 or -ENOMEM. */
+static int fit_locked_memory(struct host_io *io, struct host_plan *plan, bool takes_over)
+{
+	const unsigned process_count = plan->is_default && !takes_over ? 2 : 1;
+	const unsigned ring_count = ring_count_lockable(
+		&host_shard_ring, process_count * rings_of(plan->shard_count), io->why, sizeof(io->why));
+	unsigned shard_count = plan->shard_count;
+
+	while (shard_count && process_count * rings_of(shard_count) > ring_count)
+		shard_count--;
+	if (shard_count == plan->shard_count)
+		return 0;
+	if (!shard_count || !plan->is_default)
+		return -ENOMEM;
+	plan->shard_count = shard_count;
+	plan->short_of = "the limit on locked memory (RLIMIT_MEMLOCK)";
+	for (unsigned i = 0; i < shard_count; i++)
+		plan->cpus[i] = -1;
+	return 0;
+}
+
+int host_choose_io(struct host_io *io, enum io_choice choice, struct host_plan *plan, bool takes_over)
 {
 	int rc = choice == IO_EPOLL ? 0 : ring_try_io_uring(io->why, sizeof(io->why));
 
+	if (choice != IO_EPOLL && rc == 0)
+		rc = fit_locked_memory(io, plan, takes_over);
 	io->on_epoll = choice == IO_EPOLL || rc < 0;
 	if (rc == 0)
 		io->why[0] = '\0';
@@ -94,6 +129,7 @@ void host_plan_for(struct host_plan *plan, unsigned shards, const int *cpus, uns
 			short_of = bounds[i].name;
 		}
 	plan->shard_count = shards ? shards : (unsigned)MAX(affordable_count, 1);
+	plan->is_default = !shards;
 	plan->short_of = shards ? nullptr : short_of;
 	/* Containers with limits share the host's processors. If they pinned their shards, all would use the first. */
 	pinned = plan->shard_count <= cpu_count && !short_of;

@@ -3,6 +3,7 @@
 #define TOOLS_TOLLGATE_CONFIG_HOST_H
 
 #include "core/cgroup.h"
+#include "core/ring/ring.h"
 #include "core/tcp_options.h"
 #include "route/settings/settings.h"
 
@@ -12,9 +13,6 @@ struct host_io {
 	bool on_epoll;
 	char why[HOST_WHY_BYTES]; /* why io_uring was wanted in vain, and how to allow it; else empty */
 };
-
-/* Returns -errno if `choice` insists on io_uring and the host lacks it. With IO_EPOLL it makes no call of io_uring. */
-int host_choose_io(struct host_io *io, enum io_choice choice);
 
 /*
  * Finds the algorithm that `congestion: auto` gets. Returns what to tell a person if connections to the providers of
@@ -27,6 +25,7 @@ void host_review_congestion(const struct settings *settings, void (*tell)(void *
 
 struct host_plan {
 	unsigned shard_count;
+	bool is_default;               /* `shards` is not set */
 	int cpus[SETTINGS_SHARDS_MAX]; /* where each shard is pinned; -1: it is not */
 	unsigned memory_shift;         /* for struct shard_options */
 	uint64_t memory_bytes;         /* the limit; UINT64_MAX: none */
@@ -43,6 +42,15 @@ void host_plan_for(struct host_plan *plan, unsigned shards, const int *cpus, uns
 
 /* The same for this process. */
 void host_plan(struct host_plan *plan, const struct settings *settings);
+
+extern const struct ring_options host_shard_ring;
+
+/*
+ * Chooses the I/O for the plan's shards, and lowers their default number to what the locked memory has room for.
+ * `takes_over`: an earlier process holds its rings meanwhile. Returns -errno if `choice` insists on io_uring and the
+ * host lacks it. With IO_EPOLL it makes no call of io_uring.
+ */
+int host_choose_io(struct host_io *io, enum io_choice choice, struct host_plan *plan, bool takes_over);
 
 /* Reads the memory limit anew, and states that of `settings`. Without a limit, it is what the machine has. */
 uint64_t host_memory_bytes(const struct settings *settings);

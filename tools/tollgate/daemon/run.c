@@ -46,7 +46,6 @@
 enum {
 	LOG_FLUSH_MS = 50,  /* how long a log record waits at most, while there are some */
 	LOG_QUIET_MS = 250, /* and the first after a quiet time: an idle gateway should seldom wake */
-	RING_ENTRIES = 1024,
 	NODE_NAME_MAX = 64,
 	SERVICE_THREADS_MAX = 32, /* beside the shards: control, store, the database's own */
 };
@@ -103,8 +102,13 @@ static void set_limits(void)
 static int choose_io(struct run *run, const struct settings *settings, char *why, size_t why_bytes)
 {
 	struct host_io io;
-	int rc = host_choose_io(&io, run->io < 0 ? settings->shards.io : (enum io_choice)run->io);
+	int rc = host_choose_io(
+		&io, run->io < 0 ? settings->shards.io : (enum io_choice)run->io, &run->plan, run->control.takes_over);
 
+	if (run->plan.short_of)
+		run_say(&run->config, LOG_INFO,
+			"tollgate: %s allows fewer worker threads than there are cores; `shards` sets their number",
+			run->plan.short_of);
 	if (rc < 0)
 		snprintf(why, why_bytes, "%s; or set `io: auto`", io.why);
 	else if (io.why[0])
@@ -165,11 +169,8 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.settings = settings,
 		.sockets = &run->control.sockets,
 		.cluster_sockets = &run->control.cluster_sockets,
-		.shard_count = run->plan.shard_count,
 		.journal_bytes = CONFIG_JOURNAL_BYTES,
-		.ring = {.entry_count = RING_ENTRIES,
-			.buffer_count = CONFIG_RECEIVE_BUFFERS,
-			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES},
+		.ring = host_shard_ring,
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.memory_shift = run->plan.memory_shift,
 		.memory_bytes = host_memory_bytes(settings),
@@ -187,6 +188,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		settings_free(settings);
 		return rc;
 	}
+	options.shard_count = run->plan.shard_count;
 	options.ring.without = run->ring_without;
 	options.accounts = run->control.accounts;
 	options.inherits_accounts = run->control.inherits_accounts;
@@ -473,8 +475,6 @@ static int run_gateway(const struct arguments *arguments)
 	run_say_data_dir(&run.config, settings->data_dir);
 	data_dir_close(settings->data_dir, run_warn, &run.config);
 	host_plan(&run.plan, settings);
-	if (run.plan.short_of)
-		run_say(&run.config, LOG_INFO, "tollgate: %s allows fewer worker threads than there are cores; `shards` sets their number", run.plan.short_of);
 	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX, run.plan.mappings_limited);
 	find_name(&run, &settings->cluster);
 	disk_maps_catch_faults();
