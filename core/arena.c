@@ -135,6 +135,19 @@ bool arena_take_over(struct arena *arena, struct arena *from, const void *memory
 	return true;
 }
 
+void arena_free_outgrown(struct arena *arena, const void *memory, size_t size)
+{
+	struct arena_block **link = size > SMALL_BLOCK_BYTES ? find_own_block(arena, memory) : NULL, *block;
+
+	if (!link)
+		return;
+	block = pop(link);
+	if (arena->holding)
+		holding_give(arena->holding, block->size);
+	arena->used_bytes -= size;
+	large_give_outgrown(&arena->pool->large, block, block->size);
+}
+
 struct arena arena_split_temporary(struct arena *arena)
 {
 	const struct arena temporary = {.pool = arena->pool, .blocks = arena->other.blocks};

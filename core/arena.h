@@ -38,7 +38,7 @@ struct arena {
 		struct arena_block *blocks;
 		char *next, *end;
 	} other;                      /* the part that is not in use */
-	size_t used_bytes, max_bytes; /* of all blocks that were ever taken, as asked for */
+	size_t used_bytes, max_bytes; /* of all blocks that were taken and not outgrown, as asked for */
 	bool temporary;               /* that part is in use */
 	bool starts_small;            /* set by the owner: the lasting part's first block has ARENA_SMALL_BYTES */
 };
@@ -73,6 +73,28 @@ struct arena arena_split_temporary(struct arena *arena); /* an arena of its own,
  * no such block in its present part, or `arena` has no room for it.
  */
 [[nodiscard]] bool arena_take_over(struct arena *arena, struct arena *from, const void *memory);
+
+/*
+ * Frees an allocation of `size` bytes whose content has moved to a larger one, and to which nothing refers any more.
+ * It does nothing unless the allocation is large, and lies in the part that is in use.
+ */
+void arena_free_outgrown(struct arena *arena, const void *memory, size_t size);
+
+/*
+ * The next size of something that grows, and frees what it has outgrown. A large one leaves room for a padding and its
+ * block's header below a power of two. Blocks of the classes stay with the shard, so it skips every other class.
+ */
+static inline size_t arena_next_capacity(size_t bytes)
+{
+	enum { DOUBLING_BYTES_MAX = 256 * 1024, FRAME_BYTES = 1024 };
+	size_t block_bytes = 2 * DOUBLING_BYTES_MAX;
+
+	if (bytes < DOUBLING_BYTES_MAX)
+		return 2 * bytes;
+	while (block_bytes - FRAME_BYTES <= bytes)
+		block_bytes *= block_bytes < LARGE_LEAST_BYTES << (LARGE_CLASSES - 1) ? 4 : 2;
+	return block_bytes - FRAME_BYTES;
+}
 
 /* Aligned to 16; not zeroed. NULL at the bound. */
 [[nodiscard]] void *arena_alloc(struct arena *arena, size_t size);

@@ -195,6 +195,14 @@ void large_give(struct large_pool *pool, void *block, size_t bytes)
 	}
 }
 
+void large_give_outgrown(struct large_pool *pool, void *block, size_t bytes)
+{
+	if (!is_heap_block(bytes) && class_for(bytes) == LARGE_CLASSES)
+		munmap(block, bytes);
+	else
+		large_give(pool, block, bytes);
+}
+
 void *large_take_held(struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose)
 {
 	size_t asked_bytes = *bytes;

@@ -43,7 +43,10 @@ void large_pool_shed(struct large_pool *pool, bool all);
 /* `bytes` as large_take() told them; NULL is let pass. */
 void large_give(struct large_pool *pool, void *block, size_t bytes);
 
-/* The same two for a block that counts in a holding, or in none. The first also fails if the owner has no room. */
+/* The same, but a block beyond the classes is not kept: its owner has outgrown it, and holds a larger one. */
+void large_give_outgrown(struct large_pool *pool, void *block, size_t bytes);
+
+/* large_take() and large_give() for a block in a holding, or in none. The first also fails for lack of room. */
 [[nodiscard]] void *large_take_held(
 	struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose);
 void large_give_held(struct large_pool *pool, void *block, size_t bytes, struct holding *holding);

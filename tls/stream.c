@@ -301,6 +301,11 @@ bool stream_has_unsent(const struct stream *s)
 	return ring_has_unsent(s->shard->ring, s->socket);
 }
 
+size_t stream_unread_bytes(const struct stream *s)
+{
+	return ring_unread_bytes(s->shard->ring, s->socket);
+}
+
 bool stream_closed_before_delivery(const struct stream *s)
 {
 	return s->peer_closed && ring_has_unacknowledged(s->shard->ring, s->socket);

@@ -86,6 +86,8 @@ void stream_set_option(struct stream *stream, int name, const void *value, sockl
 /* Whether bytes of a send, even of one that has ended, still wait in the kernel. A reset drops them. A system call. */
 bool stream_has_unsent(const struct stream *stream);
 
+size_t stream_unread_bytes(const struct stream *stream); /* as ring_unread_bytes(), for a stream that is not closed */
+
 /*
  * Once receiving has ended: whether the peer closed before all that was sent had reached it. An orderly close
  * acknowledges what has come. A reset does not, and so proves nothing. A system call.

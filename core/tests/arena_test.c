@@ -175,6 +175,33 @@ static void test_a_block_moves_to_another_arena_with_its_count(void **state)
 	arena_pool_fini(&pools[1]);
 }
 
+static void test_an_outgrown_block_is_freed_and_uncounted(void **)
+{
+	enum { BYTES = 100000 };
+	struct holding held = {.find_owner = find_nobody};
+	struct arena_pool pool;
+	struct arena arena;
+	size_t held_bytes, used_bytes;
+	char *small, *large;
+
+	arena_pool_init(&pool, 4);
+	arena_init(&arena, &pool, 1 << 20);
+	arena.holding = &held;
+	small = memset(arena_alloc(&arena, 100), 'x', 100);
+	large = arena_alloc(&arena, BYTES);
+	held_bytes = held.bytes;
+	used_bytes = arena.used_bytes;
+	arena_free_outgrown(&arena, small, 100);
+	assert_int_equal(held.bytes, held_bytes);
+	arena_free_outgrown(&arena, large, BYTES);
+	assert_true(held.bytes <= held_bytes - BYTES);
+	assert_int_equal(arena.used_bytes, used_bytes - BYTES);
+	assert_int_equal(small[99], 'x');
+	arena_fini(&arena);
+	assert_int_equal(held.bytes, 0);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -184,6 +211,7 @@ int main(void)
 		cmocka_unit_test(test_copy),
 		cmocka_unit_test(test_temporary_part_is_freed_alone),
 		cmocka_unit_test(test_a_block_moves_to_another_arena_with_its_count),
+		cmocka_unit_test(test_an_outgrown_block_is_freed_and_uncounted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

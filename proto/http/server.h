@@ -133,6 +133,7 @@ void http_forget_holding(struct http_request *request);
 /* Back-pressure on a body that passes: what has come is still handed over, and the body's time does not run. */
 void http_pause_body(struct http_request *request);
 void http_resume_body(struct http_request *request);
+size_t http_unread_bytes(struct http_request *request);       /* as stream_unread_bytes(); 0 without a connection */
 void http_restart_body_timeout(struct http_request *request); /* for a body that may take longer as a whole */
 void http_refuse_body(struct http_request *request);          /* answers as its holding's refusal says */
 void http_end_patience(struct http_request *request);         /* a body that is still arriving gets 408 soon */
@@ -165,6 +166,9 @@ bool http_write(struct http_request *request, struct slice bytes);
  * stream_hold_ns. Any other write, and the end, takes along what waits.
  */
 bool http_write_unhurried(struct http_request *request, struct slice bytes);
+
+/* The same for many bytes that stay untouched until on_done, and so are not copied. */
+bool http_write_borrowed(struct http_request *request, struct slice bytes);
 void http_end(struct http_request *request);
 
 /* Breaks the answer off: closes without the end of the body, so that no client takes it for whole. */

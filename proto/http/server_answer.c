@@ -12,6 +12,7 @@
 #include "proto/http/chunked.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 enum { COPIED_BYTES = 2048 }; /* a borrowed body up to this long is copied behind its head: below a chunk's room */
 
@@ -121,13 +122,16 @@ static size_t unsent_bytes(const struct http_exchange *x)
 	return x->output.waiting_bytes + x->output.flying_bytes;
 }
 
-/* For output that has passed the high mark. It is counted until it has left. */
-static __attribute__((noinline)) void hold_output(struct http_exchange *x)
+/* For a write that leaves the output above the high mark. What is copied is counted until it has left. */
+static __attribute__((noinline)) void hold_output(struct http_exchange *x, size_t written_bytes)
 {
 	struct holding *held = &x->output_held;
+	size_t more_bytes = unsent_bytes(x) - held->bytes;
 
+	if (x->held_back) /* What came before is counted already, or is borrowed. */
+		more_bytes = MIN(more_bytes, written_bytes + HTTP_CHUNK_FRAME_BYTES);
 	held->is_paid = x->request.holding && x->request.holding->is_paid; /* its service holds back until on_drained */
-	if (!x->request.holding || holding_take(held, unsent_bytes(x) - held->bytes, HELD_BEGUN))
+	if (!x->request.holding || holding_take(held, more_bytes, HELD_BEGUN))
 		return;
 	x->output.failed = true;
 	ask_turn_end(x);
@@ -298,14 +302,21 @@ void http_begin_sized(struct http_request *request, unsigned status, struct slic
 		write_head(x, status, headers, length);
 }
 
+static inline void write_long_chunk(struct output_pool *pool, struct output *output, struct slice bytes, bool copy)
+{
+	char line[HTTP_CHUNK_FRAME_BYTES];
+
+	output_copy(pool, output, slice_of(line, (size_t)(http_chunk_write_size(line, bytes.size) - line)));
+	add_body(pool, output, bytes, copy);
+	output_copy(pool, output, SLICE("\r\n"));
+}
+
 static void write_chunk(struct output_pool *pool, struct output *output, struct slice bytes)
 {
-	char line[HTTP_CHUNK_FRAME_BYTES], *begin, *at;
+	char *begin, *at;
 
 	if (bytes.size > COPIED_BYTES) {
-		output_copy(pool, output, slice_of(line, (size_t)(http_chunk_write_size(line, bytes.size) - line)));
-		output_copy(pool, output, bytes);
-		output_copy(pool, output, SLICE("\r\n"));
+		write_long_chunk(pool, output, bytes, true);
 		return;
 	}
 	begin = output_reserve(pool, output, bytes.size + HTTP_CHUNK_FRAME_BYTES);
@@ -316,10 +327,15 @@ static void write_chunk(struct output_pool *pool, struct output *output, struct 
 	output_commit(output, (size_t)(at - begin));
 }
 
-static inline bool write_body(struct http_exchange *x, struct slice bytes, void (*ask_send)(struct http_exchange *x))
+static inline bool takes_body(const struct http_exchange *x)
 {
 	assert(x->answered && !x->ended);
-	if ((!can_send(x) && !x->inner) || x->request.gone || !body_wanted(x) || !bytes.size)
+	return (can_send(x) || x->inner) && !x->request.gone && body_wanted(x);
+}
+
+static inline bool write_body(struct http_exchange *x, struct slice bytes, void (*ask_send)(struct http_exchange *x))
+{
+	if (!takes_body(x) || !bytes.size)
 		return true;
 	if (x->framing == FRAMING_CHUNKED)
 		write_chunk(&x->server->output_pool, &x->output, bytes);
@@ -328,7 +344,7 @@ static inline bool write_body(struct http_exchange *x, struct slice bytes, void 
 	ask_send(x);
 	if (unsent_bytes(x) <= OUTPUT_HIGH_BYTES)
 		return true;
-	hold_output(x);
+	hold_output(x, bytes.size);
 	x->held_back = true;
 	return false;
 }
@@ -341,6 +357,21 @@ bool http_write(struct http_request *request, struct slice bytes)
 bool http_write_unhurried(struct http_request *request, struct slice bytes)
 {
 	return write_body(exchange_of(request), bytes, ask_batch);
+}
+
+bool http_write_borrowed(struct http_request *request, struct slice bytes)
+{
+	struct http_exchange *x = exchange_of(request);
+
+	if (!takes_body(x) || !bytes.size)
+		return true;
+	if (x->framing == FRAMING_CHUNKED)
+		write_long_chunk(&x->server->output_pool, &x->output, bytes, false);
+	else
+		output_refer(&x->server->output_pool, &x->output, bytes);
+	ask_turn_end(x);
+	x->held_back |= unsent_bytes(x) > OUTPUT_HIGH_BYTES;
+	return unsent_bytes(x) <= OUTPUT_HIGH_BYTES;
 }
 
 void http_end(struct http_request *request)

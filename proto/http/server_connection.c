@@ -92,6 +92,13 @@ void http_pause_body(struct http_request *request)
 	stream_pause(&c->stream);
 }
 
+size_t http_unread_bytes(struct http_request *request)
+{
+	const struct connection *c = exchange_of(request)->connection;
+
+	return passes_bytes(c) ? stream_unread_bytes(&c->stream) : 0;
+}
+
 void http_resume_body(struct http_request *request)
 {
 	struct connection *c = exchange_of(request)->connection;

@@ -7,7 +7,7 @@
 
 #include "core/buffer.h"
 
-enum { PENDING_FIRST_BYTES = 2048, DOUBLING_BYTES_MAX = 512 * 1024 };
+enum { PENDING_FIRST_BYTES = 2048 };
 
 /* [begin, end) and where the next one begins. */
 struct line {
@@ -38,14 +38,14 @@ static bool find_line(struct slice bytes, size_t from, struct line *line)
 	return true;
 }
 
-/* As far as an event may be large. An arena frees nothing, so large texts grow in few steps. False: memory is out. */
+/* As far as an event may be large. False: memory is out. */
 static bool grow(struct sse_parser *parser, struct text *text, size_t wanted)
 {
 	size_t capacity = text->capacity ? text->capacity : PENDING_FIRST_BYTES;
 	char *memory;
 
 	while (capacity < wanted)
-		capacity *= capacity < DOUBLING_BYTES_MAX ? 2 : 4;
+		capacity = arena_next_capacity(capacity);
 	if (capacity > parser->event_max && wanted <= parser->event_max)
 		capacity = parser->event_max;
 	memory = arena_alloc(parser->arena, capacity + BUFFER_PADDING_BYTES);
@@ -53,6 +53,7 @@ static bool grow(struct sse_parser *parser, struct text *text, size_t wanted)
 		return false;
 	if (text->size)
 		memcpy(memory, text->data, text->size);
+	arena_free_outgrown(parser->arena, text->data, text->capacity);
 	text->data = memory;
 	text->capacity = capacity;
 	return true;

@@ -244,6 +244,11 @@ void fake_ended_before_delivery(unsigned number)
 	fake_ended(number);
 }
 
+size_t stream_unread_bytes(const struct stream *)
+{
+	return 0;
+}
+
 bool stream_has_unsent(const struct stream *stream)
 {
 	assert(find(stream)->open);

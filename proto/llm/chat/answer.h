@@ -220,10 +220,25 @@ bool chat_all_ended(const struct chat_reader *reader, unsigned at_least);
 
 enum { CHAT_ID_BYTES = 128 };
 
+/*
+ * Long parts of the kept output that written events repeat. They are left out of the written text, and the caller sends
+ * them from where they lie. They stay unchanged in the arena. An event has at most one.
+ */
+enum { CHAT_LOANS_MAX = 5 /* three close an item, and two more a signature and its image */ };
+enum { CHAT_LOAN_BYTES_MIN = 64 * 1024 };
+struct chat_loans {
+	unsigned count;
+	struct chat_loan {
+		size_t at; /* where in the written text it belongs */
+		struct slice bytes;
+	} of[CHAT_LOANS_MAX];
+};
+
 /* What a stream's last events repeat of those before: see responses/stream.c. */
 struct chat_stream_output {
 	struct arena *arena;
 	struct text output;               /* the items of the answer as JSON, the last one as far as it came */
+	struct chat_loans *loans;         /* the caller's, for one chat event; NULL: all is copied */
 	size_t bytes_max;                 /* the caller's limit of `output`, if above RESPONSES_KEPT_BYTES */
 	size_t item_at, part_at, text_at; /* in `output`: of the item and the part that are open */
 	size_t name_at, name_bytes;       /* the quoted name of a tool call */

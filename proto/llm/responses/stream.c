@@ -61,6 +61,17 @@ static struct slice kept_from(const struct chat_writer *w, size_t begin)
 	return slice_of(w->kept.output.data + begin, w->kept.output.size - begin);
 }
 
+/* Writes a part of what is kept once more, or lends it. */
+static void write_again(struct chat_writer *w, struct slice bytes, struct text *out)
+{
+	struct chat_loans *loans = w->kept.loans;
+
+	if (loans && bytes.size >= CHAT_LOAN_BYTES_MIN && loans->count < CHAT_LOANS_MAX)
+		loans->of[loans->count++] = (struct chat_loan){out->size, bytes};
+	else
+		text_add(out, bytes);
+}
+
 /* ---- events ------------------------------------------------------------------------------------------------- */
 
 static void open_event(struct chat_writer *w, const char *type, struct text *out)
@@ -102,7 +113,9 @@ static void write_item_event(
 	struct chat_writer *w, const char *type, struct slice item, const char *rest, struct text *out)
 {
 	open_event(w, type, out);
-	text_append(out, ",\"output_index\":", w->block_count - 1, ",\"item\":", item, rest);
+	text_append(out, ",\"output_index\":", w->block_count - 1, ",\"item\":");
+	write_again(w, item, out); /* The beginning of an item is too short to be lent. */
+	text_string(out, rest);
 	chat_close_event(out);
 }
 
@@ -149,14 +162,17 @@ static void close_part(struct chat_writer *w, const struct chat_frame *frame, st
 	struct slice text = kept_from(w, w->kept.text_at);
 
 	open_part_event(w, kind->done, frame, out);
-	text_append(out, ",\"", kind->key, "\":\"", text, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
+	text_append(out, ",\"", kind->key, "\":\"");
+	write_again(w, text, out);
+	text_string(out, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
 	chat_close_event(out);
 	if (w->kept.annotation_count)
 		keep_annotations(w, out);
 	else
 		keep(w, kind->close, out);
 	open_part_event(w, kind->part_done, frame, out);
-	text_append(out, ",\"part\":", kept_from(w, w->kept.part_at));
+	text_literal(out, ",\"part\":");
+	write_again(w, kept_from(w, w->kept.part_at), out);
 	chat_close_event(out);
 }
 
@@ -171,7 +187,8 @@ static void close_arguments(struct chat_writer *w, const struct chat_frame *fram
 	open_item_event(w, "response.function_call_arguments.done", frame, out);
 	text_literal(out, ",\"name\":");
 	text_add(out, slice_of(kept_from(w, w->kept.name_at).data, w->kept.name_bytes));
-	text_append(out, ",\"arguments\":", arguments);
+	text_literal(out, ",\"arguments\":");
+	write_again(w, arguments, out);
 	chat_close_event(out);
 }
 
@@ -188,7 +205,8 @@ static void close_input(struct chat_writer *w, const struct chat_frame *frame, s
 	keep(w, slice_after(text_slice(out), begin), out);
 	chat_close_event(out);
 	open_item_event(w, "response.custom_tool_call_input.done", frame, out);
-	text_append(out, ",\"input\":", kept_from(w, w->kept.text_at - 1));
+	text_literal(out, ",\"input\":");
+	write_again(w, kept_from(w, w->kept.text_at - 1), out);
 	chat_close_event(out);
 }
 
@@ -564,29 +582,41 @@ static void write_compaction_event(
 	}
 }
 
-size_t responses_event_room(const struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame)
+/* What closing the open item writes. Even with loans, arguments that were kept as they came are written once. */
+static size_t closing_bytes(const struct chat_writer *w)
 {
 	const struct chat_stream_output *kept = &w->kept;
 	size_t open_bytes = w->open < 0 ? 0 : kept->output.size - kept->item_at + kept->annotations.size;
+
+	if (!kept->loans || open_bytes < CHAT_LOAN_BYTES_MIN)
+		return 3 * open_bytes;
+	return 3 * CHAT_LOAN_BYTES_MIN +
+	       (w->open == CHAT_TOOL_CALL && kept->form != CHAT_FORM_FUNCTION ? open_bytes : 0);
+}
+
+size_t responses_event_room(const struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame)
+{
+	const struct chat_stream_output *kept = &w->kept;
 	size_t object_bytes = frame->echo.size + frame->previous_id.size + frame->model_json.size;
 
 	if (!w->started)
 		return 2 * object_bytes;
 	switch (event->kind) {
 	case CHAT_EVENT_END:
-		return 3 * open_bytes + (frame->compacts ? 2 : 1) * kept->output.size + object_bytes;
+		return closing_bytes(w) + (frame->compacts && !kept->loans ? 2 : 1) * kept->output.size + object_bytes;
 	case CHAT_EVENT_TEXT:
 	case CHAT_EVENT_CITATION:
-		return w->open == CHAT_TEXT ? 0 : 3 * open_bytes;
+		return w->open == CHAT_TEXT ? 0 : closing_bytes(w);
 	case CHAT_EVENT_THINKING:
 	case CHAT_EVENT_SIGNATURE:
-		return w->open == CHAT_THINKING && !kept->in_signature && event->kind == CHAT_EVENT_THINKING ? 0
-												       : 3 * open_bytes;
+		return w->open == CHAT_THINKING && !kept->in_signature && event->kind == CHAT_EVENT_THINKING
+			       ? 0
+			       : closing_bytes(w);
 	case CHAT_EVENT_ARGUMENTS:
 	case CHAT_EVENT_FINISH:
 		return 0;
 	default:
-		return 3 * open_bytes;
+		return closing_bytes(w);
 	}
 }
 

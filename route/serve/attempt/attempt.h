@@ -31,6 +31,12 @@ struct attempt_sink {
 	bool (*commit)(struct attempt *attempt);
 	/* Whole events in the client's dialect, or audio; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
+	/*
+	 * These may be NULL. Where borrows() is true, an event may come in parts, and lend() gets a long one that stays
+	 * unchanged in the request's arena. bytes() gets the rest of that event next.
+	 */
+	bool (*borrows)(const struct attempt *attempt);
+	void (*lend)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
 	void (*unfinished)(struct attempt *attempt); /* it waits for attempt_go_on(): see long_answer.h */
 	void (*served)(struct attempt *attempt);     /* attempt->answer has what bytes() did not get */
@@ -246,6 +252,11 @@ bool attempt_forget_request(struct attempt *attempt);
 
 /* Releases the receive buffer that holds a served response. Call it once the client has the response. */
 void attempt_forget_answer(struct attempt *attempt);
+
+static inline bool attempt_may_lend(const struct attempt *attempt)
+{
+	return attempt->options.sink->borrows && attempt->options.sink->borrows(attempt);
+}
 
 static inline bool attempt_is_receiving(const struct attempt *attempt)
 {

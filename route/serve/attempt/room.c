@@ -9,7 +9,8 @@
 #include <sys/param.h>
 
 enum { RESPONSE_COPIES = 4, INFLATION_FACTOR = 4 };
-enum { REPEATED_COPIES = 12 }; /* those, and four more both as they are written and as they are sent */
+/* Those, the kept output and the last event. Behind a filter, the other closing events are copied too. */
+enum { REPEATED_COPIES = 8, FILTERED_COPIES = 12 };
 
 struct answer_room {
 	struct room_wait wait;
@@ -62,7 +63,7 @@ static size_t needed_bytes(const struct attempt *attempt, size_t bytes)
 	while (step < bytes)
 		step += step / 4;
 	if (attempt->state == ATTEMPT_STREAMING && attempt_repeats_output(attempt))
-		return REPEATED_COPIES * step;
+		return (attempt_may_lend(attempt) ? REPEATED_COPIES : FILTERED_COPIES) * step;
 	return RESPONSE_COPIES * step;
 }
 

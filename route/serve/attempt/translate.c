@@ -7,7 +7,9 @@
 #include "proto/llm/fit/stops.h"
 #include "proto/llm/openai/call_pieces.h"
 #include "proto/llm/repair/judge.h"
+#include "route/serve/attempt/defaults.h"
 
+#include <assert.h>
 #include <errno.h>
 
 enum { ESCAPE_BYTES = 6, FRAME_BYTES = 64 * 1024 /* for ids, names and the JSON around them */ };
@@ -34,11 +36,20 @@ static size_t escaped_bytes(struct slice text)
 	return text.size + json_escape_growth(text);
 }
 
+static inline size_t count_repeated_bytes(const struct translation *translation, const struct chat_event *event)
+{
+	const struct chat_dialect *dialect = translation->attempt->request->dialect->chat;
+	const struct chat_writer *writer = &translation->attempt->stream.writer;
+	size_t bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
+
+	return writer->others ? bytes + writer->others->outer.size + writer->others->inner.size : bytes;
+}
+
 /* Grows the output, and keeps the memory for the next large event. If out of memory, the text ends up `full`. */
-static __attribute__((noinline)) void make_room(
-	struct translation *translation, const struct chat_event *event, size_t repeated_bytes)
+static void make_room(struct translation *translation, const struct chat_event *event)
 {
 	struct attempt *attempt = translation->attempt;
+	size_t repeated_bytes = count_repeated_bytes(translation, event);
 	size_t own_bytes = escaped_bytes(event->text) + escaped_bytes(event->signature);
 	const struct chat_citation *citation = event->citation;
 	struct text *out = &translation->out;
@@ -50,26 +61,80 @@ static __attribute__((noinline)) void make_room(
 	own_bytes *= event->kind == CHAT_EVENT_IMAGE ? 1 : 2;
 	if (!attempt_repeats_output(attempt) || attempt->stream.writer.open == CHAT_TOOL_CALL)
 		repeated_bytes += repeated_bytes / 2;
-	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes))
-		attempt->stream.written = text_over(out->data, out->capacity);
-	else
+	if (!arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes))
 		attempt->stream.writer.kept.no_memory = true;
+	else if (out->capacity > attempt->stream.written.capacity)
+		attempt->stream.written = text_over(out->data, out->capacity);
+}
+
+/* Sends whole events, of which the last has the lent bytes between `before` and `after`. False: out of memory. */
+static bool send_loan(struct attempt *attempt, struct slice before, struct slice lent, struct slice after)
+{
+	const struct iovec pieces[] = {iovec_of(before), iovec_of(lent), iovec_of(after)};
+	struct arena *own = &attempt->request->arena, scratch;
+	struct slice joined;
+
+	if (attempt_may_lend(attempt)) {
+		sink_bytes(attempt, before);
+		sink_flush(attempt);
+		attempt->options.sink->lend(attempt, lent);
+		sink_bytes(attempt, after);
+		return true;
+	}
+	arena_init(&scratch, own->pool, own->max_bytes);
+	scratch.holding = own->holding;
+	joined = arena_join_padded(&scratch, pieces, countof(pieces));
+	if (joined.data)
+		sink_bytes(attempt, joined);
+	arena_fini(&scratch);
+	return joined.data != NULL;
+}
+
+/* Sends what is written up to the last event with a loan, and leaves the rest in the output. */
+static void send_loans(struct translation *translation, const struct chat_loans *loans)
+{
+	struct attempt *attempt = translation->attempt;
+	struct text *out = &translation->out;
+	size_t sent_bytes = 0;
+
+	for (const struct chat_loan *loan = loans->of; loan < loans->of + loans->count && !out->full; loan++) {
+		const struct slice before = slice_of(out->data + sent_bytes, loan->at - sent_bytes);
+		const char *end = memmem(out->data + loan->at, out->size - loan->at, "\n\n", 2);
+
+		assert(end);
+		sent_bytes = (size_t)(end + 2 - out->data);
+		if (!send_loan(attempt, before, loan->bytes, slice_of(out->data + loan->at, sent_bytes - loan->at)))
+			attempt->stream.writer.kept.no_memory = out->full = true;
+	}
+	*out = (struct text){out->data + sent_bytes, out->size - sent_bytes, out->capacity - sent_bytes, out->full};
+}
+
+/* Loans leave at once, so they are only for events that the client is sure to get. */
+static __attribute__((noinline)) void write_large_event(struct translation *translation, const struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+	struct chat_writer *writer = &attempt->stream.writer;
+	struct chat_loans loans = {};
+
+	if (attempt->committed && !attempt_fails_at_cap(attempt))
+		writer->kept.loans = &loans;
+	make_room(translation, event);
+	attempt->request->dialect->chat->write_event(writer, event, &translation->frame, &translation->out);
+	writer->kept.loans = nullptr;
+	send_loans(translation, &loans);
 }
 
 static void write_event(struct translation *translation, const struct chat_event *event)
 {
 	struct attempt *attempt = translation->attempt;
-	const struct chat_dialect *dialect = attempt->request->dialect->chat;
-	struct chat_writer *writer = &attempt->stream.writer;
-	size_t repeated_bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
+	size_t repeated_bytes = count_repeated_bytes(translation, event);
 	struct text *out = &translation->out;
 
-	if (writer->others)
-		repeated_bytes += writer->others->outer.size + writer->others->inner.size;
 	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + chat_event_extra_bytes(event)) >
 		(out->capacity - out->size) / 2)
-		make_room(translation, event, repeated_bytes);
-	dialect->write_event(writer, event, &translation->frame, out);
+		write_large_event(translation, event);
+	else
+		attempt->request->dialect->chat->write_event(&attempt->stream.writer, event, &translation->frame, out);
 }
 
 static void set_id(struct chat_writer *writer, struct slice id)

@@ -79,7 +79,7 @@ enum call_step step_answer(struct call *call)
 	if (!request->head_sent) {
 		request_send(request, &call->response);
 	} else if (call->last_bytes.size) {
-		request_write(request, call->last_bytes);
+		request_write_lasting(request, call->last_bytes);
 		request_end(request);
 	} else {
 		request_break(request);

@@ -56,6 +56,18 @@ static void fail(struct mcp_transfer *transfer, enum mcp_failure failure, const 
 
 /* ---- the response ---- */
 
+/* Nothing refers to the document while it grows. */
+static bool grow_document(struct mcp_transfer *transfer, size_t more_bytes)
+{
+	const struct text old = transfer->document;
+
+	if (!arena_text_reserve(transfer->arena, &transfer->document, more_bytes))
+		return false;
+	if (transfer->document.data != old.data)
+		arena_free_outgrown(transfer->arena, old.data, old.capacity);
+	return true;
+}
+
 /* False: it has failed. */
 static bool gather(struct mcp_transfer *transfer, struct slice bytes)
 {
@@ -63,7 +75,7 @@ static bool gather(struct mcp_transfer *transfer, struct slice bytes)
 		fail(transfer, MCP_FAILURE_TOO_LARGE, too_large);
 		return false;
 	}
-	if (!arena_text_reserve(transfer->arena, &transfer->document, bytes.size + BUFFER_PADDING_BYTES)) {
+	if (!grow_document(transfer, bytes.size + BUFFER_PADDING_BYTES)) {
 		fail(transfer, MCP_FAILURE_MEMORY, no_memory);
 		return false;
 	}
@@ -300,6 +312,20 @@ static void take_endpoint(struct mcp_transfer *transfer, struct slice url)
 	}
 }
 
+/* A message that has outgrown the document stays where its event was joined, and the two change their memory. */
+static bool gather_event(struct mcp_transfer *transfer, struct slice data)
+{
+	const struct text pending = transfer->events.pending, old = transfer->document;
+
+	if (data.size <= old.capacity || (uintptr_t)data.data - (uintptr_t)pending.data >= pending.capacity)
+		return gather(transfer, data);
+	transfer->events.pending = text_over(old.data, old.capacity - MIN(old.capacity, BUFFER_PADDING_BYTES));
+	transfer->document = (struct text){pending.data, data.size, pending.capacity + BUFFER_PADDING_BYTES, false};
+	memmove(pending.data, data.data, data.size);
+	memset(pending.data + data.size, 0, BUFFER_PADDING_BYTES);
+	return true;
+}
+
 static void take_event(struct mcp_transfer *transfer, const struct sse_event *event)
 {
 	note_resumption(transfer);
@@ -307,7 +333,7 @@ static void take_event(struct mcp_transfer *transfer, const struct sse_event *ev
 	if (slice_equal(event->name, SLICE("endpoint")))
 		take_endpoint(transfer, event->data);
 	else if (event->data.size && (!event->name.size || slice_equal(event->name, SLICE("message"))) &&
-		 gather(transfer, event->data))
+		 gather_event(transfer, event->data))
 		take_message(transfer);
 }
 
@@ -411,7 +437,7 @@ static void read_on(struct room_wait *room, bool found)
 /* A tool's result is paid for, so its request is refused no memory. The server is paused while there is none. */
 static void await_room(struct mcp_transfer *transfer)
 {
-	enum { MESSAGE_COPIES = 3, SMALL_BYTES = 128 * 1024 };
+	enum { MESSAGE_COPIES = 2 /* the reply, and its event */, SMALL_BYTES = 128 * 1024 };
 	struct holding *held = transfer->arena->holding;
 	size_t bytes;
 

@@ -172,6 +172,20 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 		unfinished_look_again(call, attempt);
 }
 
+/* A filter needs whole events. */
+static bool borrows(const struct attempt *attempt)
+{
+	const struct model_call *call = attempt->options.user;
+
+	return !call->stream.places;
+}
+
+static void on_lend(struct attempt *attempt, struct slice bytes)
+{
+	if (!request_write_lasting(attempt->request, bytes))
+		attempt_pause(attempt, PAUSE_CLIENT);
+}
+
 static void on_summarize(struct attempt *attempt, struct text *json)
 {
 	struct model_call *call = attempt->options.user;
@@ -202,6 +216,8 @@ static void on_ended(struct attempt *attempt)
 static const struct attempt_sink sink = {
 	.commit = on_commit,
 	.bytes = on_bytes,
+	.borrows = borrows,
+	.lend = on_lend,
 	.summarize = on_summarize,
 	.unfinished = on_ended,
 	.served = on_ended,

@@ -67,6 +67,16 @@ static inline bool request_write_unhurried(struct request *request, struct slice
 	return request->gone || !bytes.size || http_write_unhurried(request->http, bytes);
 }
 
+/* The same for bytes that stay unchanged in the request's arena. Many of them are not copied. */
+static inline bool request_write_lasting(struct request *request, struct slice bytes)
+{
+	enum { COPIED_BYTES_MAX = 64 * 1024 };
+
+	if (bytes.size <= COPIED_BYTES_MAX)
+		return request_write(request, bytes);
+	return request->gone || http_write_borrowed(request->http, bytes);
+}
+
 /* `name` ends with ": ". */
 static inline void header_add(struct text *headers, struct slice name, struct slice value)
 {

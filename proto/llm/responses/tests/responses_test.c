@@ -237,6 +237,54 @@ static void an_event_fits_the_room_that_it_asked_for(void **state)
 		}
 }
 
+/* Writes three events in no more room than they ask for, and puts what they lend in its place. */
+static void write_with_loans(struct fixture *f, const struct chat_event *events, bool lends, struct text *whole)
+{
+	static char memory[1 << 21];
+	struct chat_writer writer = open_writer(f);
+
+	for (const struct chat_event *event = events; event < events + 3; event++) {
+		struct chat_loans loans = {};
+		struct text out;
+		size_t from = 0;
+
+		writer.kept.loans = lends ? &loans : nullptr;
+		out = text_over(memory, responses_event_room(&writer, event, &frame) + 2 * event->text.size + 4096);
+		assert_true(out.capacity <= sizeof(memory));
+		responses_write_event(&writer, event, &frame, &out);
+		assert_false(out.full);
+		for (const struct chat_loan *loan = loans.of; loan < loans.of + loans.count; from = loan++->at)
+			text_append(whole, slice_of(out.data + from, loan->at - from), loan->bytes);
+		text_add(whole, slice_after(text_slice(&out), from));
+	}
+	assert_false(whole->full);
+}
+
+static void loans_change_no_byte_of_a_stream(void **state)
+{
+	static const enum chat_event_kind kinds[] = {CHAT_EVENT_TEXT, CHAT_EVENT_THINKING, CHAT_EVENT_TOOL,
+		CHAT_EVENT_SIGNATURE, CHAT_EVENT_REDACTED, CHAT_EVENT_ARGUMENTS, CHAT_EVENT_IMAGE};
+	static char piece[2 * CHAT_LOAN_BYTES_MIN], memory[2][1 << 22];
+	struct fixture *f = *state;
+
+	memset(piece, 'x', sizeof(piece));
+	for (size_t a = 0; a < COUNT(kinds); a++)
+		for (size_t b = 0; b < COUNT(kinds); b++) {
+			struct chat_event events[] = {{.kind = kinds[a]}, {.kind = kinds[b]}, {.kind = CHAT_EVENT_END}};
+			struct text copied = text_over(memory[0], sizeof(memory[0]));
+			struct text lent = text_over(memory[1], sizeof(memory[1]));
+
+			for (size_t e = 0; e < 2; e++) {
+				events[e].text = slice_of(piece, sizeof(piece));
+				events[e].id = events[e].name = SLICE("f");
+			}
+			write_with_loans(f, events, false, &copied);
+			write_with_loans(f, events, true, &lent);
+			assert_true(slice_equal(text_slice(&copied), text_slice(&lent)));
+			arena_fini(&f->arena);
+		}
+}
+
 /* ---- conversations ------------------------------------------------------------------------------------------ */
 
 static void conversations_go_on(void **state)
@@ -382,6 +430,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_failure_before_anything_is_a_stream_as_well, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_answer_is_kept_up_to_its_bound, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_event_fits_the_room_that_it_asked_for, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(loans_change_no_byte_of_a_stream, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(conversations_go_on, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(items_are_put_where_they_are_referred_to, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_no_conversation_is_told, set_up, tear_down),

@@ -66,6 +66,11 @@ bool http_write_unhurried(struct http_request *request, struct slice bytes)
 	return http_write(request, bytes);
 }
 
+bool http_write_borrowed(struct http_request *request, struct slice bytes)
+{
+	return http_write(request, bytes);
+}
+
 void http_end(struct http_request *request)
 {
 	check_listening(request);
