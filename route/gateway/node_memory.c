@@ -21,9 +21,13 @@ enum { TRIMS_AFTER_PEAK = 3 }; /* what is freed after the first one changes no m
 
 /* Parts of the limit, in sixteenths. */
 enum {
-	USABLE_PARTS = 14, /* the rest is for the kernel's buffers, and for what is taken between two ticks */
-	HELD_PARTS = 12,   /* the rest is for caches, the store, and what threads keep or have still to free */
-	SHORT_PARTS = 9,   /* callers' and the node's own together, from where on nothing is kept */
+	USABLE_PARTS = 15, /* the rest is for what is taken between two ticks */
+	KERNEL_PARTS = 1,  /* of those, which callers leave to the kernel's buffers even while no call waits */
+	/* The bodies of waiting calls in their sockets' buffers may take what the others leave, within these. */
+	LEAST_UNREAD_PARTS = 2,
+	UNREAD_PARTS = 4,
+	HELD_PARTS = 12, /* the rest is for caches, the store, and what threads keep or have still to free */
+	SHORT_PARTS = 9, /* callers' and the node's own together, from where on nothing is kept */
 	LEAST_HELD_PARTS = 1,
 	RELOAD_PARTS = 8, /* the node's own, from where on only urgent reloads pass */
 	ENDING_PARTS = 10 /* and from where on they end calls */
@@ -64,13 +68,23 @@ static uint64_t measure_own_bytes(const struct node *node)
 	return resident_bytes - MIN(resident_bytes, MAX(before_bytes, held_bytes(node)));
 }
 
-static void set_bound(struct node *node, uint64_t own_bytes)
+static uint64_t left_beside(const struct node *node, uint64_t taken_bytes, unsigned least_parts, unsigned most_parts)
 {
 	uint64_t usable_bytes = parts_of_limit(node, USABLE_PARTS);
-	uint64_t left_bytes = MAX(usable_bytes - MIN(own_bytes, usable_bytes), parts_of_limit(node, LEAST_HELD_PARTS));
-	uint64_t max_bytes = MIN(parts_of_limit(node, HELD_PARTS), node->memory->held_max_bytes);
+	uint64_t left_bytes = MAX(usable_bytes - MIN(taken_bytes, usable_bytes), parts_of_limit(node, least_parts));
 
-	held_bytes_set_bound(node->gateway.services.held, MIN(left_bytes, max_bytes));
+	return MIN(left_bytes, parts_of_limit(node, most_parts));
+}
+
+static void set_bound(struct node *node, uint64_t own_bytes)
+{
+	const struct services *services = &node->gateway.services;
+	uint64_t unread_bytes = MAX(atomic_load(&services->unread->total_bytes), parts_of_limit(node, KERNEL_PARTS));
+	uint64_t left_bytes = left_beside(node, own_bytes + unread_bytes, LEAST_HELD_PARTS, HELD_PARTS);
+
+	held_bytes_set_bound(services->held, MIN(left_bytes, node->memory->held_max_bytes));
+	held_bytes_set_bound(
+		services->unread, left_beside(node, own_bytes + held_bytes(node), LEAST_UNREAD_PARTS, UNREAD_PARTS));
 }
 
 void node_memory_open(struct node *node, uint64_t held_max_bytes)
@@ -178,7 +192,7 @@ bool node_memory_admit_reload(struct node *node, bool is_urgent, char *why, size
 	snprintf(why, why_bytes,
 		"open calls still use %u earlier configurations, and with them the gateway itself takes more than %" PRIu64
 		" MiB, half of its memory limit. Reload again when they have ended, or with --force. A reload that "
-		"changes or removes something is not refused",
+		"may take a right away is not refused",
 		count - 1, parts_of_limit(node, RELOAD_PARTS) / MIB);
 	return false;
 }

@@ -305,11 +305,12 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.guard_quotas = calloc(1, sizeof(struct guard_quotas));
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
+	node->gateway.services.unread = heap_table(sizeof(struct held_bytes));
 	node->gateway.services.mcp_lists = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
 		!node->gateway.services.runs || !node->gateway.services.memos.prompt_counts ||
 		!node->gateway.services.memos.prompt_turns || !node->gateway.services.cache_versions ||
-		!node->gateway.services.held || !node->gateway.services.mcp_lists ||
+		!node->gateway.services.held || !node->gateway.services.unread || !node->gateway.services.mcp_lists ||
 		!node->gateway.services.memos.request_parts || !node->gateway.services.memos.passed_texts ||
 		!node->gateway.services.memos.restored || !node->gateway.services.guard_quotas)
 		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
@@ -397,6 +398,7 @@ void node_close(struct node *node)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
 	free(node->gateway.services.held);
+	free(node->gateway.services.unread);
 	free(node->gateway.services.mcp_lists);
 	free(node->memory);
 	if (CONFIG(CLUSTER)) {

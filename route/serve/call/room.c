@@ -21,27 +21,46 @@ static void end(struct room_wait *room, bool found)
 {
 	const struct step_wait *wait = (const struct step_wait *)room;
 
+	room->request->held.is_waiting = false;
 	call_resume(wait->call, found ? wait->found : wait->lacking);
 }
 
-enum call_step call_await_room(
-	struct call *call, size_t more_bytes, call_step_function *found, call_step_function *lacking)
+static enum call_step wait_for(struct call *call, size_t bytes, call_step_function *found, call_step_function *lacking)
 {
 	struct request *request = call->request;
 	const struct room_wait room = {.request = request,
-		.bytes = request->held.bytes + more_bytes,
+		.bytes = bytes,
 		.purpose = HELD_BEGUN,
 		.deadline_ns = room_deadline_ns(request),
 		.is_needed = is_needed,
 		.end = end};
-	struct step_wait *wait;
+	struct step_wait *wait = arena_alloc(&request->arena, sizeof(*wait));
 
-	if (holding_reserve(&request->held, room.bytes, room.purpose))
-		return found(call);
-	wait = arena_alloc(&request->arena, sizeof(*wait));
 	if (!wait)
 		return lacking(call);
 	*wait = (struct step_wait){room, call, call->step, found, lacking};
 	room_wait_start(&wait->room);
 	return CALL_WAIT;
+}
+
+enum call_step call_await_room(
+	struct call *call, size_t more_bytes, call_step_function *found, call_step_function *lacking)
+{
+	struct holding *held = &call->request->held;
+	size_t bytes = held->bytes + more_bytes;
+
+	return holding_reserve(held, bytes, HELD_BEGUN) ? found(call) : wait_for(call, bytes, found, lacking);
+}
+
+enum call_step call_wait_apart(struct call *call, size_t bytes, call_step_function *found, call_step_function *lacking)
+{
+	struct holding *held = &call->request->held;
+	enum call_step next = wait_for(call, bytes, found, lacking);
+
+	if (next == CALL_WAIT) {
+		holding_unreserve(held);
+		held->is_waiting = true;
+		holding_follow_owner(held);
+	}
+	return next;
 }

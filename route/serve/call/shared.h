@@ -81,6 +81,12 @@ request_work call_run_work, call_finish_work; /* for call_kind.offload; both tak
 enum call_step call_await_room(
 	struct call *call, size_t more_bytes, call_step_function *found, call_step_function *lacking);
 
+/*
+ * The same for a call that is not sent yet, and has failed to reserve `bytes` in all. Until its wait ends, it reserves
+ * nothing and counts apart from its team. Otherwise a team's calls could all wait for each other.
+ */
+enum call_step call_wait_apart(struct call *call, size_t bytes, call_step_function *found, call_step_function *lacking);
+
 /* ---- admission.c ---- */
 
 /*

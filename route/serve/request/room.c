@@ -125,10 +125,43 @@ void room_wait_start(struct room_wait *wait)
 struct head_wait {
 	struct room_wait room;
 	request_resume *resume;
+	struct holding unread; /* its body in the socket's buffer, which a cgroup of version 2 counts too */
+	uint64_t measure_ns;
 };
+
+static struct held_owner find_unread_owner(const struct holding *held)
+{
+	const struct request *request =
+		container_of((struct holding *)(uintptr_t)held, struct head_wait, unread)->room.request;
+	struct held_owner owner = team_held_owner(request->worker->services, request->caller.key);
+
+	owner.table = request->worker->services->unread;
+	return owner;
+}
+
+/*
+ * The kernel takes a body in as far as the connection's buffer has grown, which only asking can tell. Most of it comes
+ * at once, so this asks less and less often. A call whose body is beyond its team's share waits no longer.
+ */
+static bool count_unread(struct room_wait *room)
+{
+	struct head_wait *wait = container_of(room, struct head_wait, room);
+	uint64_t now_ns = request_now_ns(room->request);
+	size_t bytes;
+
+	if (now_ns < wait->measure_ns)
+		return true;
+	wait->measure_ns = now_ns + MIN(now_ns - room->request->received_ns, NS_PER_S);
+	bytes = http_unread_bytes(room->request->http);
+	if (bytes > wait->unread.bytes && !holding_take(&wait->unread, bytes - wait->unread.bytes, HELD_BEGUN))
+		room->deadline_ns = now_ns;
+	return true;
+}
 
 static bool has_client(const struct room_wait *room)
 {
+	if (room->request->gone)
+		holding_give_all(&container_of((struct room_wait *)(uintptr_t)room, struct head_wait, room)->unread);
 	return !room->request->gone;
 }
 
@@ -136,6 +169,7 @@ static void end_at_head(struct room_wait *room, bool found)
 {
 	struct request *request = room->request;
 
+	holding_give_all(&container_of(room, struct head_wait, room)->unread);
 	request->http->on_hold = false;
 	request->held.refusal = found ? HELD_NOT_REFUSED : HELD_PER_WORKSPACE;
 	request_end_wait(request, container_of(room, struct head_wait, room)->resume);
@@ -181,7 +215,8 @@ bool request_reserve_or_wait(struct request *request, request_resume *resume)
 		held->refusal = HELD_PER_WORKSPACE;
 		return false;
 	}
-	*wait = (struct head_wait){room, resume};
+	*wait = (struct head_wait){.room = room, .resume = resume, .unread.find_owner = find_unread_owner};
+	wait->room.may_reserve = count_unread;
 	held->is_waiting = request->http->on_hold = true;
 	request_begin_wait(request);
 	if (!request->identifying.body_came_early)

@@ -57,6 +57,7 @@ struct services {
 	struct cache_versions *cache_versions;
 	struct device_codes *device_codes;
 	struct held_bytes *held;      /* held.h; NULL: nothing is counted */
+	struct held_bytes *unread;    /* likewise, for the socket buffers of the calls that wait for memory */
 	struct held_bytes *mcp_lists; /* likewise, for the lists of the MCP servers that the admin API has added */
 	struct offload offload;
 	struct list_rounds list_rounds;

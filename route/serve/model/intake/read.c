@@ -11,6 +11,8 @@
 #include "route/serve/request/held.h"
 #include "route/content/stored/conversation.h"
 
+#include <sys/param.h>
+
 /* A stream frees its body so long after its first token. One whose events all come at once ends before that. */
 #define FORGET_SOON_NS (10 * NS_PER_MS)
 #define FORGET_LATE_NS NS_PER_S
@@ -167,13 +169,35 @@ static enum call_step refuse_room(struct call *base)
 	return call_refuse(base, held_error(base->request, HELD_PER_WORKSPACE));
 }
 
+/*
+ * The head has reserved by the body's size, but a chat that is taken apart also needs memory for each JSON value. Its
+ * translation gets a block of up to twice its size.
+ */
+static __attribute__((noinline)) enum call_step await_room_for_values(struct call *base)
+{
+	enum { VALUE_BYTES = 96, VALUES_MAX = 3 * CHAT_PARTS_MAX /* no chat has more parts */, TRANSLATION_COPIES = 2 };
+	struct payload *payload = &model_call_of(base)->payload;
+	size_t bytes = MIN(payload->value_count, VALUES_MAX) * VALUE_BYTES + TRANSLATION_COPIES * payload->body.size;
+	struct holding *held = &base->request->held;
+
+	bytes += held->bytes;
+	if (!payload_is_chat(payload) || holding_reserve(held, bytes, HELD_BEGUN))
+		return find_user(base);
+	if (payload->json != base->request->worker->json)
+		payload_close_parser(payload);
+	return call_wait_apart(base, bytes, find_user, refuse_room);
+}
+
 static enum call_step finish_reading(struct call *base)
 {
-	const struct vectors_size *vectors = model_call_of(base)->payload.vectors_size;
+	enum { FEW_VALUES = 1024 }; /* whose memory the reserve of a share has room for */
+	const struct payload *payload = &model_call_of(base)->payload;
 
 	body_uncount(base);
-	return vectors ? call_await_room(base, VECTORS_COPIES * vectors->least_bytes, find_user, refuse_room)
-		       : find_user(base);
+	if (payload->vectors_size)
+		return call_await_room(
+			base, VECTORS_COPIES * payload->vectors_size->least_bytes, find_user, refuse_room);
+	return payload->value_count > FEW_VALUES ? await_room_for_values(base) : find_user(base);
 }
 
 enum call_step step_read(struct call *base)
