@@ -1,7 +1,7 @@
 /*
  * What differs between two versions of the configuration file. An outline has a hash for each part of the file: a
  * top-level value ("region"), a member of a top-level map ("http.max_headers") or a named item ("keys.app"). It holds
- * no values.
+ * no values but the amounts of budgets.
  */
 #ifndef ROUTE_SETTINGS_CHANGES_H
 #define ROUTE_SETTINGS_CHANGES_H
@@ -10,10 +10,13 @@
 
 struct settings;
 
+enum { OUTLINE_AMOUNTS = 3 };
+
 struct outline_part {
 	const char *path;
-	uint64_t hash;
-	unsigned line; /* of its section */
+	uint64_t hash;                       /* of all but the next */
+	double amounts_usd[OUTLINE_AMOUNTS]; /* of its `budget`, for a day, a week and a month; 0: not written */
+	unsigned line;                       /* of its section */
 };
 
 /* Where the text came from. */
@@ -40,5 +43,8 @@ void settings_set_origin(struct settings *settings, struct settings_origin origi
 typedef void settings_tell_change(void *context, const char *path, const char *change);
 void settings_changes(const struct settings_outline *before, const struct settings_outline *after,
 	settings_tell_change *tell, void *context);
+
+/* Whether `after` does nothing but add callers or models, and raise budgets. Any other change may take a right away. */
+bool settings_only_grant(const struct settings_outline *before, const struct settings_outline *after);
 
 #endif

@@ -35,7 +35,7 @@ struct reload_job {
 	size_t json_bytes;
 	struct text errors, answer, unconfirmed;
 	bool shared; /* The change was sent to the cluster. */
-	bool edit_ignored, removes_used;
+	bool edit_ignored, removes_used, lacks_memory;
 	struct json_items changes, effects, warnings;
 	struct tenancy_ask audit;
 };
@@ -63,6 +63,11 @@ void reload_job_error(struct reload_job *job, const char *line)
 void reload_job_in_use(struct reload_job *job)
 {
 	job->removes_used = true;
+}
+
+void reload_job_lacks_memory(struct reload_job *job)
+{
+	job->lacks_memory = true;
 }
 
 /* Write the item to the returned copy. end_item() keeps the copy if the whole item fit. */
@@ -231,11 +236,13 @@ static void start_audit(struct reload_job *job)
 
 static void refuse_mistakes(const struct reload_job *job)
 {
-	const struct api_error error = {.status = job->removes_used ? 409 : 400,
+	struct api_error error = {.status = job->removes_used ? 409 : 400,
 		.code = job->removes_used ? SLICE("in_use") : SLICE("invalid_configuration"),
 		.message = text_slice(&job->errors),
 		.whole = true};
 
+	if (job->lacks_memory)
+		error = api_error_overloaded(SLICE("out_of_memory"), error.message);
 	refuse(job->request, job->order.change, job->refusal.status ? &job->refusal : &error);
 }
 

@@ -68,7 +68,8 @@ struct reload_order {
 struct reload_job *reload_queue_take(struct reload_queue *queue);
 const struct reload_order *reload_job_order(const struct reload_job *job);
 void reload_job_error(struct reload_job *job, const char *line);
-void reload_job_in_use(struct reload_job *job); /* Its errors are refused with 409, and not with 400. */
+void reload_job_in_use(struct reload_job *job);       /* Its errors are refused with 409, and not with 400. */
+void reload_job_lacks_memory(struct reload_job *job); /* Likewise with 503. */
 void reload_job_warning(struct reload_job *job, const char *line);
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
 void reload_job_effect(struct reload_job *job, const char *path, struct slice before, struct slice after);

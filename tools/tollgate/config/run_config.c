@@ -211,23 +211,6 @@ static void wait_until_current(struct node *node)
 	}
 }
 
-static void note_urgency(void *is_urgent, const char *path, const char *change)
-{
-	static const char *const granting[] = {"keys", "teams", "workspaces", "providers", "models", NULL};
-
-	*(bool *)is_urgent |=
-		strcmp(change, "added") != 0 || !slice_is_among(slice_of(path, strcspn(path, ".")), granting);
-}
-
-/* Any change may take a caller's right away, unless it only adds callers or models. */
-static bool may_be_urgent(const struct settings *before, const struct settings *after)
-{
-	bool is_urgent = false;
-
-	settings_changes(settings_outline(before), settings_outline(after), note_urgency, &is_urgent);
-	return is_urgent;
-}
-
 /* Takes the settings. A node whose stored version has gone would silently go back to its file's sections. */
 static int make_current(struct node *node, struct settings *settings, char *why, size_t why_bytes)
 {
@@ -260,6 +243,20 @@ static bool may_apply_edit(const struct run_config *config, struct node *node, c
 	return false;
 }
 
+/* Only a reload that may take a right away can end calls to get its memory. */
+static bool finds_memory(const struct run_config *config, struct node *node, const struct settings *settings,
+	bool is_edit, char why[static EFFECTS_WHY_BYTES])
+{
+	const bool is_urgent = !is_edit || is_forced(config) ||
+			       !settings_only_grant(settings_outline(node_settings(node)), settings_outline(settings));
+
+	if (node_memory_admit_reload(node, is_urgent, why, EFFECTS_WHY_BYTES))
+		return true;
+	if (config->job)
+		reload_job_lacks_memory(config->job);
+	return false;
+}
+
 /* `is_edit` is false for a version from the cluster, which the node that made it has judged. */
 static enum reload_result reload(struct run_config *config, struct node *node, struct settings *settings, bool is_edit)
 {
@@ -280,9 +277,7 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 	past = in_force_past_take(node);
 	node_memory_set_limit(node, host_memory_bytes(settings));
 	if ((!is_edit || may_apply_edit(config, node, &past, settings, why)) &&
-		node_memory_admit_reload(node,
-			!is_edit || is_forced(config) || may_be_urgent(node_settings(node), settings), why,
-			sizeof(why))) {
+		finds_memory(config, node, settings, is_edit, why)) {
 		rc = make_current(node, settings, why, sizeof(why));
 	} else {
 		settings_free(settings);
