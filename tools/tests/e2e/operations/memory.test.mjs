@@ -1,6 +1,7 @@
 // When memory is short, a call waits before it is sent, what the provider has billed reaches the client, and each refusal
 // names its limit. memory_limit.test.mjs has the full sizes.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { gzipSync } from "node:zlib";
 import { metric } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
@@ -12,6 +13,8 @@ import { Client } from "../support/mcp_client.mjs";
 import {
   CHAT,
   MIB,
+  OTHER_ROUTES,
+  answersWith,
   ask,
   begin,
   expectEmbeddings,
@@ -23,6 +26,7 @@ import {
   saying,
   secretOf,
   skipIfSanitized,
+  socketBytes,
   tally,
   uploadAtOnce,
   waitCount,
@@ -82,41 +86,7 @@ async function whileFull(world, script, test) {
 
 // ---- what is billed ----
 
-const usage = { prompt_tokens: 1, completion_tokens: 1, total_tokens: 2 };
-const ANSWERS = {
-  completions: {
-    choices: [{ index: 0, text: LARGE, message: { role: "assistant", content: LARGE }, finish_reason: "stop" }],
-    usage,
-  },
-  messages: {
-    type: "message",
-    role: "assistant",
-    content: [{ type: "text", text: LARGE }],
-    stop_reason: "end_turn",
-    usage: { input_tokens: 1, output_tokens: 1 },
-  },
-  embeddings: { object: "list", data: [{ object: "embedding", index: 0, embedding: LARGE }], usage },
-  generations: { created: 1, data: [{ b64_json: LARGE }] },
-  rerank: { results: [{ index: 0, relevance_score: 1, document: { text: LARGE } }] },
-  moderations: { results: [{ flagged: false, note: LARGE }] },
-  speech: LARGE,
-  query: LARGE,
-};
-
-// Every other response has no Content-Length.
-function answerLarge({ path, body }) {
-  if (JSON.parse(body).stream) return [200, chunk({ role: "assistant", content: LARGE }) + STREAM, EVENTS];
-  const name = path.split("/").at(-1),
-    text = JSON.stringify(ANSWERS[name]);
-  return [
-    200,
-    text,
-    {
-      ...(name === "speech" && { "content-type": "audio/mpeg" }),
-      ...((answerLarge.isSized = !answerLarge.isSized) && { "content-length": text.length }),
-    },
-  ];
-}
+const answerLarge = answersWith(LARGE);
 
 // The end of a stream of Responses repeats its text four times.
 const HALF = LARGE.slice(LARGE.length / 2);
@@ -136,13 +106,7 @@ const ROUTES = [
   [RESPONSES, { model: "small", input: "Hi" }],
   ["/v1/interactions", { model: "small", input: "Hi" }],
   ["/v1beta/models/small:generateContent", { contents: [{ parts: [{ text: "Hi" }] }] }],
-  ["/v1/completions", { model: "small", prompt: "Hi" }],
-  ["/v1/embeddings", { model: "small", input: "Hi", encoding_format: "base64" }],
-  ["/v1/images/generations", { model: "small", prompt: "Hi" }],
-  ["/v1/rerank", { model: "small", query: "Hi", documents: ["Hi"] }],
-  ["/v1/moderations", { model: "small", input: "Hi" }],
-  ["/v1/audio/speech", { model: "small", input: "Hi", voice: "alloy" }],
-  ["/api/web/query", {}],
+  ...OTHER_ROUTES,
 ];
 
 const billed = {
@@ -214,6 +178,36 @@ const billed = {
       const { response } = await socket.until("response.completed");
       assert.equal(response.output[0].content[0].text.length, `${LARGE}Hello`.length);
     });
+  },
+
+  async "each event that repeats a long item has all of it, also behind a filter and in the middle of a stream"(world) {
+    const [said, thought] = ["s", "t"].map((letter) => `${letter}"\n`.repeat(100_000)),
+      call = { name: "f", arguments: JSON.stringify({ said }) },
+      deltas = [
+        { reasoning_content: thought },
+        { content: said },
+        { tool_calls: [{ index: 0, id: "c", function: call }] },
+      ];
+    world.provider.script = () => [200, deltas.map((delta) => chunk(delta)).join("") + STREAM, EVENTS];
+    for (const headers of [{}, { "idempotency-key": "long items" }]) {
+      const { text } = await ask(world, RESPONSES, { model: "small", input: "Hi", stream: true }, { headers }),
+        events = [...text.matchAll(/^event: .*\ndata: (.*)\n\n/gm)].map(([, data]) => JSON.parse(data)),
+        ofType = (end) => events.filter(({ type }) => type.endsWith(end)),
+        { output } = events.at(-1).response;
+      assert.ok(events.every(({ sequence_number }, i) => sequence_number === i));
+      assert.ok(
+        isDeepStrictEqual(
+          ofType("output_item.done").map(({ item }) => item),
+          output,
+        ),
+      );
+      const texts = [
+        [ofType("summary_text.done")[0].text, ofType("summary_part.done")[0].part.text, output[0].summary[0].text],
+        [ofType("output_text.done")[0].text, ofType("content_part.done")[0].part.text, output[1].content[0].text],
+        [ofType("arguments.done")[0].arguments, output.find(({ name }) => name).arguments],
+      ];
+      assert.ok([thought, said, call.arguments].every((whole, i) => texts[i].every((each) => each === whole)));
+    }
   },
 
   "a stream whose large event has passed holds up no other response": (world) =>
@@ -375,6 +369,44 @@ const waits = {
       assert.deepEqual([await waitCount(world), sentCount()], [1, before]);
       free();
       assert.equal((await last.response).status, 200);
+    }),
+
+  "translated chats of many values wait for the room that those need, and not for each other": (world) =>
+    whileFull(world, small, async ({ free, sentCount }) => {
+      let hasEnded = false;
+      const messages = Array(30_000).fill({ role: "user", content: "a".repeat(50) }),
+        body = Buffer.from(JSON.stringify(saying("", "translated", { messages }))),
+        count = sentCount() + 1 + 4,
+        responses = [1, 2, 3, 4].map(() => ask(world, CHAT, body));
+      Promise.any(responses).then(() => (hasEnded = true));
+      await until(async () => hasEnded || sentCount() + (await waitCount(world)) >= count, "each is sent, or waits");
+      free();
+      assert.deepEqual(tally(await Promise.all(responses)), { 200: 4 });
+    }),
+
+  "calls wait only while their bodies have room in the sockets' buffers": (world) =>
+    whileFull(world, small, async () => {
+      const part = TOO_MUCH.subarray(0, MIB),
+        requests = [],
+        refusals = [];
+      try {
+        while (!refusals.length) {
+          assert.ok(socketBytes(world) < LIMIT_BYTES / 3, `${requests.length} bodies fill the sockets`);
+          for (let i = 0; i < 16; i++) {
+            requests.push(begin(world, CHAT, TOO_MUCH.length));
+            read(requests.at(-1)).then(
+              ({ code }) => refusals.push(code),
+              () => {},
+            );
+            requests.at(-1).write(part);
+          }
+          await until(async () => refusals.length || (await waitCount(world)) > requests.length, "they wait");
+        }
+        assert.equal(refusals[0], "held_per_workspace");
+        assert.ok(requests.length * MIB > LIMIT_BYTES / 16, `only ${requests.length} calls could wait`);
+      } finally {
+        for (const request of requests) request.socket?.resetAndDestroy();
+      }
     }),
 
   "compressed bodies wait for the room that they need when they are plain": (world) =>

@@ -4,11 +4,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { metric } from "./admin.mjs";
 import { inCgroup } from "./cgroup.mjs";
-import { open, read } from "./client.mjs";
+import { open, read, send } from "./client.mjs";
 import { basicsOf, openGateway, yamlOf } from "./gateway.mjs";
-import { chat, eventually } from "./harness.mjs";
+import { MASTER_KEY, chat, eventually } from "./harness.mjs";
 import { needNamespaces } from "./privileges.mjs";
-import { EVENTS, chunk, startProvider } from "./scripted_provider.mjs";
+import { EVENTS, STREAM, chunk, startProvider } from "./scripted_provider.mjs";
 import { skip } from "./skip.mjs";
 
 export const MIB = 1 << 20;
@@ -45,7 +45,8 @@ function settingsOf(world, { providers = [], models = [], ...more }) {
     teams,
     keys: teams.map(({ id }) => ({ name: id, team: id, secret: secretOf(id) })),
     ...more,
-    http: { overload_delay_ms: 600_000, ...more.http }, // The machine may be busy with other tests.
+    // The machine may be busy with other tests.
+    http: { overload_delay_ms: 600_000, memory_wait_ms: 600_000, ...more.http },
   };
 }
 
@@ -56,9 +57,9 @@ export async function openLimited(build, limitBytes, { cgroup, more = () => ({})
   world.provider = await startProvider(undefined, { raw: true });
   world.closers.push(world.provider);
   world.settings = settingsOf(world, await more(world));
-  await world.start(yamlOf(world.settings), {
-    wrapper: cgroup?.wrapper ?? inCgroup(world, { "memory.max": `${limitBytes}\n` }),
-  });
+  const wrapper = cgroup?.wrapper ?? inCgroup(world, { "memory.max": `${limitBytes}\n` });
+  world.restart = () => world.stop().then(() => world.start(yamlOf(world.settings), { wrapper }));
+  await world.restart();
   return world;
 }
 
@@ -68,6 +69,18 @@ export const residentBytes = (world) => statusBytes(world, "VmRSS");
 export const peakBytes = (world) => statusBytes(world, "VmHWM");
 export const heldBytes = (world) => metric(world, 'tollgate_held_bytes{workspace="default"}', { absent: 0 });
 export const waitCount = (world) => metric(world, "tollgate_memory_waits", { absent: 0 });
+
+// What the gateway's sockets have not read or not sent. A cgroup of version 2 counts that too.
+export function socketBytes(world) {
+  const portOf = (address) => parseInt(address.split(":")[1], 16);
+  let bytes = 0;
+  for (const line of fs.readFileSync("/proc/net/tcp", "utf8").trim().split("\n").slice(1)) {
+    const [, local, remote, , queues] = line.trim().split(/\s+/);
+    if (portOf(local) === world.port || portOf(remote) === world.provider.port)
+      for (const queue of queues.split(":")) bytes += parseInt(queue, 16);
+  }
+  return bytes;
+}
 
 // Sends the head of a request on a connection of its own.
 export function begin(world, target, bytes, { key = "t0", headers } = {}) {
@@ -80,6 +93,54 @@ export function begin(world, target, bytes, { key = "t0", headers } = {}) {
 export function ask(world, target, body, options) {
   const bytes = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body));
   return read(begin(world, target, bytes.length, options).end(bytes));
+}
+
+// Beside those of chats. The last needs a project `web`.
+export const OTHER_ROUTES = [
+  ["/v1/completions", { model: "small", prompt: "Hi" }],
+  ["/v1/embeddings", { model: "small", input: "Hi", encoding_format: "base64" }],
+  ["/v1/images/generations", { model: "small", prompt: "Hi" }],
+  ["/v1/rerank", { model: "small", query: "Hi", documents: ["Hi"] }],
+  ["/v1/moderations", { model: "small", input: "Hi" }],
+  ["/v1/audio/speech", { model: "small", input: "Hi", voice: "alloy" }],
+  ["/api/web/query", {}],
+];
+
+// Returns a script whose answers on these routes, and to chats, have this text. Every other has no Content-Length.
+export function answersWith(text) {
+  const usage = { prompt_tokens: 1, completion_tokens: 1, total_tokens: 2 };
+  const choice = { index: 0, finish_reason: "stop" };
+  const answers = {
+    "chat/completions": { choices: [{ ...choice, text, message: { role: "assistant", content: text } }], usage },
+    completions: { choices: [{ ...choice, text }], usage },
+    messages: {
+      type: "message",
+      role: "assistant",
+      content: [{ type: "text", text }],
+      stop_reason: "end_turn",
+      usage: { input_tokens: 1, output_tokens: 1 },
+    },
+    embeddings: { object: "list", data: [{ object: "embedding", index: 0, embedding: text }], usage },
+    generations: { created: 1, data: [{ b64_json: text }] },
+    rerank: { results: [{ index: 0, relevance_score: 1, document: { text } }] },
+    moderations: { results: [{ flagged: false, note: text }] },
+    speech: text,
+    query: text,
+  };
+  let isSized = false;
+  return ({ path, body }) => {
+    if (JSON.parse(body).stream) return [200, chunk({ role: "assistant", content: text }) + STREAM, EVENTS];
+    const name = Object.keys(answers).find((end) => path.endsWith(`/${end}`)),
+      json = JSON.stringify(answers[name]);
+    return [
+      200,
+      json,
+      {
+        ...(name === "speech" && { "content-type": "audio/mpeg" }),
+        ...((isSized = !isSized) && { "content-length": json.length }),
+      },
+    ];
+  };
 }
 
 export const tally = (responses) =>
@@ -141,7 +202,9 @@ async function openStream(world, key) {
   };
   const response = ask(world, CHAT, saying("Hello", "small", { stream: true }), { key });
   await patiently(() => upstream, "the stream has begun");
-  return { response, end: () => upstream.end(`${chunk({}, "stop")}data: [DONE]\n\n`) };
+  let hasEnded = false;
+  response.finally(() => (hasEnded = true)).catch(() => {});
+  return { response, hasEnded: () => hasEnded, end: () => upstream.end(`${chunk({}, "stop")}data: [DONE]\n\n`) };
 }
 
 // Resolves with the gateway's line about the reload.
@@ -158,21 +221,28 @@ async function reload(world, settings) {
   }, "the reload");
 }
 
-// Each reload finds a new stream open, which keeps the configuration before it. Once reloads are refused,
-// `whenRefused` gets a function that tries the same one again.
+// Each reload raises a budget, and finds a new stream open, which keeps the configuration before it. Once reloads are
+// refused, `whenRefused` gets a function that tries the same one again.
 export async function expectReloadsBounded(world, limitBytes, keyCount, whenRefused = () => {}) {
   const keys = Array.from({ length: keyCount }, (_, i) => ({ name: `k${i}`, secret: secretOf(`k${i}`) })),
     reloadFrom = (first) => reload(world, { ...world.settings, keys: [...world.settings.keys, ...keys.slice(first)] }),
     streams = [];
   let said;
+  keys.at(-1).budget = { daily_usd: 1000 };
   do {
     streams.push(await openStream(world, "t0"));
+    keys.at(-1).budget.daily_usd++;
     said = await reloadFrom(0);
     assert.ok(residentBytes(world) < limitBytes, `${residentBytes(world)} bytes after ${streams.length} reloads`);
   } while (said.includes("reloaded"));
   assert.match(said, /open calls still use \d+ earlier configurations.* \d+ MiB, half of its memory limit/);
   assert.ok((await metric(world, "tollgate_held_limit_bytes")) + residentBytes(world) / 2 < (limitBytes / 4) * 3);
+  const { status, code } = await send(world, "POST", "/admin/reload", { key: MASTER_KEY });
+  assert.deepEqual([status, code], [503, "out_of_memory"]);
+  assert.equal(streams.filter(({ hasEnded }) => hasEnded()).length, 0);
   await whenRefused(() => reloadFrom(0));
+  keys.at(-1).budget.daily_usd = 500;
+  assert.match(await reloadFrom(0), /reloaded/);
 
   const urgentCount = streams.length + 2;
   for (let revoked = 0; revoked < urgentCount; revoked++) {
