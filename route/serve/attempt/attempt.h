@@ -23,8 +23,6 @@
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
 
-struct attempt_token;
-
 /* How an attempt reports. served() or failed() is called once and last, when the attempt has nothing left to do. */
 struct attempt_sink {
 	/* Called once, before any bytes, at the first content or the whole response. False: out of memory. */
@@ -117,13 +115,12 @@ struct attempt_stream {
 	struct chat_reader reader;
 	struct chat_writer writer;
 	struct repeated_delta run;
-	struct text written;        /* memory for translated events: the shard's scratch, until one needs more */
-	struct held_member *report; /* members that wait for the next chunk: see reports.c */
-	struct text held;           /* opening events held until the first content, or the end of audio */
-	uint32_t called, finished;  /* choices, a bit for each */
-	bool usage_sent;
-	bool awaits_reason;  /* the provider has reported a failure, and its next event may say why */
-	bool calls_verbatim; /* the tool calls are of a kind that is not repaired */
+	struct text written;             /* memory for translated events: the shard's scratch, until one needs more */
+	struct held_member *report;      /* members that wait for the next chunk: see reports.c */
+	struct text held;                /* opening events held until the first content, or the end of audio */
+	uint32_t called, finished;       /* choices, a bit for each */
+	bool awaits_reason;              /* the provider has reported a failure, and its next event may say why */
+	bool usage_sent, calls_verbatim; /* the second: the tool calls are of a kind that is not repaired */
 };
 
 /* What the next attempt needs to continue this one's stream: see continuation.c. */
@@ -252,11 +249,6 @@ bool attempt_forget_request(struct attempt *attempt);
 
 /* Releases the receive buffer that holds a served response. Call it once the client has the response. */
 void attempt_forget_answer(struct attempt *attempt);
-
-static inline bool attempt_may_lend(const struct attempt *attempt)
-{
-	return attempt->options.sink->borrows && attempt->options.sink->borrows(attempt);
-}
 
 static inline bool attempt_is_receiving(const struct attempt *attempt)
 {

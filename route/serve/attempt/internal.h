@@ -57,6 +57,11 @@ void attempt_await_room(struct attempt *attempt, size_t bytes);
 /* For one with `connection.room`, whose large event may have passed. */
 void attempt_leave_room(struct attempt *attempt);
 
+static inline bool attempt_may_lend(const struct attempt *attempt)
+{
+	return attempt->options.sink->borrows && attempt->options.sink->borrows(attempt);
+}
+
 /* A stream that is translated to Responses keeps its output, and ends with up to four copies of it. */
 static inline bool attempt_repeats_output(const struct attempt *attempt)
 {
