@@ -34,7 +34,8 @@ static bool covers_name(const struct of_candidate *of, const char *match, struct
 		if (named && model_entry_covers(settings->model_index, match, &settings->models[i], named))
 			return true;
 	}
-	return model_entry_covers_call(settings->model_index, match, SLICE_NONE, SLICE_NONE, name);
+	return model_entry_covers_call(
+		settings->model_index, match, SLICE_NONE, slice_of_string(of->candidate->provider->name), name);
 }
 
 static bool covers_any_named(const void *context, const char *match)

@@ -28,6 +28,7 @@ workspaces:
 keys:
   - { name: people, secret: people-key, workspace: people }
   - { name: barred, secret: barred-key, budget: { models: [{ match: "*opus*", monthly_usd: 0 }] } }
+  - { name: prefixed, secret: prefixed-key, budget: { models: [{ match: "anthropic/*opus*", monthly_usd: 0 }] } }
 `;
 
 // The model asks its advisor if the prompt says so.
@@ -82,6 +83,12 @@ const tests = {
     assert.doesNotMatch(text, /still works/);
     for (const more of [{}, advisedBy(HAIKU), { fallbacks: [{ model: OPUS }] }])
       assert.equal((await turn(world, "barred-key", "Hello.", more)).status, 200, JSON.stringify(more));
+  },
+
+  async "an entry with the provider's name covers an advisor that is not configured"(world) {
+    const { status, text } = await turn(world, "prefixed-key", "Ask.", advisedBy("claude-opus-4-5"));
+    assert.equal(status, 402, text);
+    assert.match(text, /for the models anthropic\/\*opus\*/);
   },
 
   async "a turn counts in the advisor's budget only if the advisor was asked"(world) {
