@@ -226,6 +226,10 @@ static bool stage_by_admin(struct draft *d, const char *verb, struct slice name,
 	link.name = copy_folded(d, name);
 	link.person = copy_folded(d, person);
 	link.source = LINKED_BY_ADMIN;
+	if (link.spelling && slice_equal(name, person)) { /* It is the leaver's id again, so their block is back too. */
+		link.earlier = nullptr;
+		link.passed_ns = 0;
+	}
 	return stage_link(d, verb, &link);
 }
 

@@ -283,7 +283,8 @@ bool person_settle_id(const struct person_ids *ids, struct person *person, const
 	if (!link || !has_passed_to_subject(link))
 		return true;
 	memcpy(person->user, shown->subject, sizeof(person->user));
-	return is_of_subject(link, shown->subject);
+	return is_of_subject(link, shown->subject) ||
+	       person_is_same(ids, slice_of_string(shown->subject), slice_of_string(link->person));
 }
 
 /* ---- versions ---- */

@@ -306,6 +306,21 @@ addressesAsIds["no second subject of the same person gets past their block"] = a
   assert.equal(await call("quin-in-b", "quin@example.com", nowS() - 60), BLOCKED, "it is older than the block");
 };
 
+addressesAsIds["a link admits a newcomer's second subject, and a parting lets no leaver back in"] = async (world) => {
+  const { node } = world,
+    address = "sam@example.com",
+    call = async (sub) => use(node, await signIn(world, sub, address, { iat: nowS() }));
+  await spend(1, () => call("sam-1"));
+  await offboard(node, address);
+  await spend(2, () => call("sam-2"));
+  assert.equal(await call("sam-2-anew"), BORROWED);
+  await tollgate(world, "people link sam-2 --id sam-2-anew");
+  await spend(2, () => call("sam-2-anew"));
+  assert.deepEqual([await call("sam-2"), await call("sam-1")], [SPENT, BORROWED]);
+  await tollgate(world, `people part sam-2 --id ${address}`);
+  assert.equal(await call("sam-1"), BLOCKED);
+};
+
 addressesAsIds["SCIM offboards a newcomer, and a late change of the leaver does not"] = async (world) => {
   const { node } = world,
     address = "rae@example.com";
