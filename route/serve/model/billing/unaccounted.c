@@ -71,6 +71,16 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 				       : charged_nusd);
 }
 
+/*
+ * Speech, plain transcripts and some embeddings never have a count, and no model works unseen for them. Their bounds
+ * would block several times the price of each call that is served.
+ */
+static bool is_trusted_at_its_size(const struct attempt *attempt)
+{
+	return !payload_wants_text(attempt->payload) && attempt->state != ATTEMPT_FAILED &&
+	       was_ended_by_provider(attempt);
+}
+
 /* Time on a GPU is charged exactly. */
 void unaccounted_keep(struct model_call *call, const struct attempt *attempt)
 {
@@ -79,7 +89,8 @@ void unaccounted_keep(struct model_call *call, const struct attempt *attempt)
 	struct charge *charge = &call->base.charge;
 	int64_t nusd = call->base.limits.key.ask.nusd - (charge->cost.total_nusd - earlier->cost.total_nusd);
 
-	if (call->budget.estimates || !candidate->most_nusd || hourly_applies(candidate->provider, candidate->model))
+	if (call->budget.estimates || !candidate->most_nusd || hourly_applies(candidate->provider, candidate->model) ||
+		is_trusted_at_its_size(attempt))
 		return;
 	if ((costs_by_time(call, attempt) || was_ended_by_provider(attempt)) && payload_wants_text(attempt->payload) &&
 		!call->body.side.growing && !attempt->long_answer)
