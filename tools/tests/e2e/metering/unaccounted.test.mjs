@@ -254,10 +254,11 @@ const sessions = {
     );
   },
 
-  async "a response whose provider breaks off keeps nothing of its reservation"(world) {
+  async "a response whose provider breaks off keeps the rest of its reservation"(world) {
     const opened = await openSession(world),
       before = await metricOf(`http://127.0.0.1:${world.port}`, "key");
     await respond(opened, true);
+    const responseUsd = (await opened.row()).reserved_usd - 0.4;
     opened.session.socket.terminate();
     const { cost } = (await opened.receipts(2)).find(({ status }) => status === 200);
     assert.equal(cost.incomplete, true);
@@ -267,7 +268,7 @@ const sessions = {
         (await opened.row()).unaccounted_usd,
         (await metricOf(`http://127.0.0.1:${world.port}`, "key")) - before,
       ];
-      assert.deepEqual(held.map(tokensOf), [0, 0]);
+      assert.deepEqual(held.map(tokensOf), Array(2).fill(tokensOf(responseUsd - cost.total_usd)));
       await next();
     }
   },
