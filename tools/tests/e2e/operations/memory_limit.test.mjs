@@ -3,6 +3,14 @@ import assert from "node:assert/strict";
 import { openCgroup } from "../scarcity/host.mjs";
 import { eventually } from "../support/harness.mjs";
 import {
+  CLIENTS,
+  PROVIDERS,
+  replyOf,
+  sessionOf,
+  settingsOfProviders,
+  textOf as text,
+} from "../support/large_calls.mjs";
+import {
   CHAT,
   MIB,
   TEAM_COUNT,
@@ -15,6 +23,7 @@ import {
   residentBytes,
   saying,
   skipIfSanitized,
+  socketBytes,
   tally,
   uploadAtOnce,
   waitCount,
@@ -23,7 +32,6 @@ import { needRoot } from "../support/privileges.mjs";
 
 const LIMIT_BYTES = 1024 * MIB;
 const mib = (bytes) => Math.round(bytes / MIB);
-const text = (bytes) => `${"a".repeat(99)}\n`.repeat(bytes / 101);
 const times = (count, make) =>
   Promise.all(Array.from({ length: count }, (_, i) => make({ key: `t${i % TEAM_COUNT}` }, i)));
 
@@ -31,14 +39,18 @@ const times = (count, make) =>
 async function callSlowProvider(world, count, target, body) {
   const { promise: isOpen, resolve: open } = Promise.withResolvers(),
     bytes = Buffer.from(JSON.stringify(body));
-  let sentCount = 0;
+  let sentCount = 0,
+    endedCount = 0;
   world.provider.script = (call) => {
     call.body = {};
     sentCount++;
     return isOpen;
   };
-  const responses = times(count, (options) => ask(world, target, bytes, options));
-  await patiently(async () => sentCount + (await waitCount(world)) >= count, "each call is sent, or waits");
+  const responses = times(count, (options) => ask(world, target, bytes, options).finally(() => endedCount++));
+  await patiently(
+    async () => sentCount + endedCount + (await waitCount(world)) >= count,
+    "each call is sent, or waits",
+  );
   open();
   return responses;
 }
@@ -83,15 +95,54 @@ const tests = {
   },
 };
 
+// Runs a load in a new process, which has to stay within its limit together with its sockets.
+const withinLimit = (load) => async (world) => {
+  const most = { sockets: 0, together: 0 };
+  await world.restart();
+  const timer = setInterval(() => {
+    const bytes = socketBytes(world);
+    most.sockets = Math.max(most.sockets, bytes);
+    most.together = Math.max(most.together, bytes + residentBytes(world));
+  }, 200);
+  await load(world).finally(() => clearInterval(timer));
+  console.log(
+    `# MiB: ${mib(peakBytes(world))} resident, ${mib(most.sockets)} in sockets, ${mib(most.together)} together`,
+  );
+  assert.ok(Math.max(most.together, peakBytes(world)) < LIMIT_BYTES / 2);
+  world.provider.calls = [];
+};
+
+const smallerLoads = {
+  "16 events of 12 MiB that are translated to Responses are all served": withinLimit(async (world) => {
+    const reply = replyOf(PROVIDERS.messages.stream(text(12 * MIB))),
+      body = { model: "at-messages", input: "Hi", stream: true };
+    world.provider.script = () => reply;
+    const ends = await times(16, async (options) => {
+      const { body: events } = await ask(world, "/v1/responses", body, options);
+      return events.length - events.lastIndexOf("event: response.completed") > 12 * MIB && events.length > 60 * MIB;
+    });
+    assert.deepEqual(ends, Array(16).fill(true));
+  }),
+
+  "500 translated sessions of 1,000 tool rounds are all served": withinLimit(async (world) => {
+    const request = CLIENTS.messages.request("small", sessionOf(CLIENTS.messages, 1000));
+    assert.deepEqual(tally(await callSlowProvider(world, 500, ...request)), { 200: 500 });
+  }),
+};
+
 async function open(build, limitBytes = LIMIT_BYTES) {
   skipIfSanitized({ build });
   needRoot("make a cgroup");
-  const world = await openLimited(build, limitBytes, { cgroup: await openCgroup(limitBytes / MIB) });
+  const world = await openLimited(build, limitBytes, {
+    cgroup: await openCgroup(limitBytes / MIB),
+    more: ({ provider }) => settingsOfProviders(provider.url),
+  });
   return Object.assign(world, { firstBytes: residentBytes(world) });
 }
 
 export const suites = [
   { name: "loads under 1 GiB", open, tests },
+  { name: "loads under 512 MiB", open: (build) => open(build, LIMIT_BYTES / 2), tests: smallerLoads },
   {
     name: "reloads under 512 MiB", // Filling twice as much would outlast a test's time on a busy machine.
     open: (build) => open(build, LIMIT_BYTES / 2),
