@@ -72,13 +72,12 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 }
 
 /*
- * Speech, plain transcripts and some embeddings never have a count, and no model works unseen for them. Their bounds
- * would block several times the price of each call that is served.
+ * Speech and plain transcripts never have a count, and no model works unseen for them. Their bounds would block many
+ * times the price of each call that is served.
  */
 static bool is_trusted_at_its_size(const struct attempt *attempt)
 {
-	return !payload_wants_text(attempt->payload) && attempt->state != ATTEMPT_FAILED &&
-	       was_ended_by_provider(attempt);
+	return payload_is_media(attempt->payload) && attempt->state != ATTEMPT_FAILED && was_ended_by_provider(attempt);
 }
 
 /* Time on a GPU is charged exactly. */

@@ -35,7 +35,6 @@ models:
   - { id: free, provider: spare, upstream_model: gpt-5.5, price: { input: 0, output: 0 } }
   - { id: plain, provider: openai, upstream_model: gpt-4.1, price: { input: 5, output: 30 } }
   - { id: voice, provider: openai, upstream_model: gpt-4o-mini-tts, price: { input: 0.6, output: 12 } }
-  - { id: vectors, provider: openai, upstream_model: text-embedding-3-small, price: { input: 1, output: 0 } }
   - { id: resold, provider: hasty, hosted: true, ${GPT} }
   - { id: claude, provider: anthropic, upstream_model: claude-opus-5-5, price: { input: 5, output: 25 } }
 `;
@@ -295,25 +294,18 @@ const exact = {
     }
   },
 
-  async "speech and embeddings without usage block nothing if they are served, but do if they are cut"(world) {
-    const input = "word ".repeat(400),
-      vectors = { object: "list", data: [{ object: "embedding", index: 0, embedding: [1] }] };
-    for (const [path, body, answer] of [
-      ["/v1/audio/speech", { model: "voice", voice: "alloy", input }, [200, "sound", { "content-type": "audio/mpeg" }]],
-      ["/v1/embeddings", { model: "vectors", input }, [200, vectors]],
-    ]) {
-      const account = await openAccount(world, 50),
-        booksAfter = async (script, status) => {
-          await world.answer(script);
-          assert.equal((await world.ask(path, body, account.options)).status, status);
-          account.calls++;
-          return booksOf(world, account);
-        };
-      const served = await booksAfter(() => answer, 200);
-      assert.deepEqual([served.receipts[0].cost.incomplete, served.heldUsd], [true, 0], path);
-      const cut = await booksAfter((_, response) => late(504, "Gateway Timeout")(world, response), 504);
-      assert.ok(cut.heldUsd > 0, path);
+  async "speech, which has no usage, blocks nothing if it is served, but does if it is cut"(world) {
+    const account = await openAccount(world, 50),
+      body = { model: "voice", voice: "alloy", input: "word ".repeat(400) };
+    async function booksAfter(script, status) {
+      await world.answer(script);
+      assert.equal((await world.ask("/v1/audio/speech", body, account.options)).status, status);
+      account.calls++;
+      return booksOf(world, account);
     }
+    const served = await booksAfter(() => [200, "sound", { "content-type": "audio/mpeg" }], 200);
+    assert.deepEqual([served.receipts[0].cost.incomplete, served.heldUsd], [true, 0]);
+    assert.ok((await booksAfter((_, response) => late(504, "Gateway Timeout")(world, response), 504)).heldUsd > 0);
   },
 
   async "a broken stream blocks only what there was time to write, and a release frees that"(world) {
