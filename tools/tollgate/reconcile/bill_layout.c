@@ -197,8 +197,9 @@ static bool choose(
 	for (unsigned i = 0; i < f->row.count; i++)
 		if (f->row.cells[i].size && (marks[i] || !count))
 			text_format(&names, "%s\"%.*s\"", names.size ? ", " : "", CELL_ARGUMENTS(f->row.cells[i]));
-	return bill_refuse(f->arguments, f->row.start.line, "%s may have the %s (expected --%s with one of %.*s)",
-		count ? "several columns" : "no column", marks == f->is_day ? "days" : "USD", option,
+	return bill_refuse(f->arguments, f->row.start.line, "%s may have the %s (expected %s--%s with one of %.*s)",
+		count ? "several columns" : "no column", marks == f->is_day ? "days" : "USD",
+		!count && marks == f->is_day ? "one that is formatted as dates, such as 2026-01-31, or " : "", option,
 		SLICE_ARGUMENTS(names));
 }
 

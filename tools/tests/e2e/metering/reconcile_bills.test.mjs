@@ -148,6 +148,7 @@ const REFUSED = [
   [dated("2026-02-30", "2026-01-13"), /line 2: "2026-02-30" in the column "day" is no day/],
   [dated("2026-01", "2026-02"), /line 2: "2026-01" .* is no day/],
   [dated("46034", "46035"), /line 2: "46034" .* is a number.*format the column as dates/],
+  [lines("Service,Total costs($)", "Service total,1", "46034,1"), /line 1: no column .*formatted as dates/],
   [dated("2026-01-12 10:00 PST", "2026-01-13"), /line 2: .* is no day/],
   [dated("2026-01-12T00:00+01:00", "2026-01-13T00:00+01:00"), /line 2: .*another time zone/],
   [dated("2026-01-01", "2026-02-01"), /line 2: each row is of a month's first day.*by the day/],
