@@ -80,19 +80,25 @@ static void expand(struct expansion *expansion, struct slice in)
 	}
 }
 
-void config_unescape(struct config_node *scalar, struct config_memory *memory)
+bool config_unescape(struct config_node *scalar, struct config_memory *memory)
 {
 	struct slice in = scalar->text;
+	bool has_variable = false;
 	struct text out;
 
-	if (!slice_contains(in, SLICE("$${")))
-		return;
+	if (!slice_contains(in, SLICE("${")))
+		return false;
 	out = config_text(memory, in.size);
-	for (; in.size; in = slice_after(in, 1))
-		if (!slice_starts_with(in, SLICE("$${")))
-			text_char(&out, in.data[0]);
+	while (in.size) {
+		const bool is_escape = slice_starts_with(in, SLICE("$${"));
+
+		has_variable |= slice_starts_with(in, SLICE("${"));
+		text_char(&out, in.data[0]);
+		in = slice_after(in, 1 + is_escape);
+	}
 	if (!out.full)
 		scalar->text = text_slice(&out);
+	return has_variable;
 }
 
 void config_complain_of_unset(const struct config_node *scalar, struct config_report *errors)

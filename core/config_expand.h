@@ -8,8 +8,8 @@
 void config_expand(struct config_node *scalar, const struct config_source *source, struct config_memory *memory,
 	struct config_report *errors);
 
-/* Only makes each `$${` a `${`, so that this spelling means the same everywhere. */
-void config_unescape(struct config_node *scalar, struct config_memory *memory);
+/* Only makes each `$${` a `${`, so that this spelling means the same everywhere. Returns whether another `${` stays. */
+bool config_unescape(struct config_node *scalar, struct config_memory *memory);
 
 void config_complain_of_unset(const struct config_node *scalar, struct config_report *errors);
 

@@ -208,10 +208,12 @@ static void on_scalar(struct reader *reader, const yaml_event_t *event)
 	node->text = slice_of(copy, copy ? text.size : 0);
 	node->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
 	if (copy && !is_key && !reader->source->verbatim) {
-		if (reader->depth && reader->levels[reader->depth - 1].is_foreign)
-			config_unescape(node, reader->memory);
-		else
+		if (!reader->depth || !reader->levels[reader->depth - 1].is_foreign)
 			config_expand(node, reader->source, reader->memory, reader->errors);
+		else if (config_unescape(node, reader->memory) && reader->source->warnings)
+			config_complain(reader->source->warnings, node->line, node->column,
+				"a variable inside agents is not filled in, so agents get it as it is written (write its "
+				"value, or $${NAME} if it is a variable of their machines)");
 	}
 	take_anchor(reader, event->data.scalar.anchor, node, mark);
 	place(reader, node, mark);

@@ -50,6 +50,7 @@ struct config_source {
 	bool verbatim; /* another program's file: variables stay as written, and a map may repeat a name */
 	config_lookup *lookup;
 	void *lookup_context;
+	struct config_report *warnings; /* NULL: they are not told */
 	bool unset_later; /* the caller tells of unset variables, by config_complain_of_unset() */
 	/* For the caller too: it changes a map before that is read, and a text with any error is then not read. */
 	void (*edit)(

@@ -17,6 +17,7 @@
 #include "route/admin/recommendations/weekly.h"
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/cluster.h"
+#include "route/metering/limits/refusals.h"
 #include "route/metering/limits/reset.h"
 #include "route/metering/limits/user.h"
 #include "route/metering/runs/table.h"
@@ -295,6 +296,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.runs = run_table_open();
+	node->gateway.services.refusals = heap_table(sizeof(struct refusals));
 	node->gateway.services.memos.request_parts = memo_open(
 		MEMO_FOR_VALUES, MIN(memory_bytes_of(node) / REQUEST_PARTS_MEMORY_PARTS, REQUEST_PARTS_BYTES_MAX));
 	node->gateway.services.memos.prompt_counts = memo_open(MEMO_FOR_VALUES, 0);
@@ -312,7 +314,8 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		!node->gateway.services.memos.prompt_turns || !node->gateway.services.cache_versions ||
 		!node->gateway.services.held || !node->gateway.services.unread || !node->gateway.services.mcp_lists ||
 		!node->gateway.services.memos.request_parts || !node->gateway.services.memos.passed_texts ||
-		!node->gateway.services.memos.restored || !node->gateway.services.guard_quotas)
+		!node->gateway.services.memos.restored || !node->gateway.services.guard_quotas ||
+		!node->gateway.services.refusals)
 		return fail_why(-ENOMEM, why, why_bytes, "out of memory");
 	rc = limit_book_load(node->gateway.limits, node->gateway.services.store);
 	if (rc < 0)
@@ -407,6 +410,7 @@ void node_close(struct node *node)
 	}
 	lockout_close(node->gateway.services.lockout);
 	run_table_close(node->gateway.services.runs);
+	free(node->gateway.services.refusals);
 	memo_close(node->gateway.services.memos.request_parts);
 	memo_close(node->gateway.services.memos.prompt_counts);
 	memo_close(node->gateway.services.memos.prompt_turns);

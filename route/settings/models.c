@@ -282,7 +282,7 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 		check_public_name(load, model, node);
 	if (model->price.variant_count && !model->price.known)
 		settings_error(load, node, "price_variants", "price_variants has no base price (expected a price too)");
-	model->by_name_only = model->from_wildcard && !model->has_quality;
+	model->by_name_only = (model->from_wildcard || config_member(node, "quality")) && !model->has_quality;
 	if (!model->context_window)
 		model->context_window = model->listed_context_window;
 	apply_catalog(load, catalog, model, node);
@@ -304,7 +304,11 @@ void settings_derive_models(struct settings_load *load)
 	}
 	if (settings->cluster.enabled && !load->walk.errors->count && !load->walk.memory->failed)
 		*load->meaning = settings_meaning_make(load, catalog);
+	if (load->lister)
+		load->lister->data_dir = settings->data_dir;
 	settings_expand_wildcards(load, catalog);
+	if (load->lister)
+		load->lister->data_dir = nullptr;
 	entry = settings_entries(load, "models");
 	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
 		derive_model(load, catalog, &settings->models[i], entry->value);

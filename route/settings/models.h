@@ -15,6 +15,7 @@ struct model_lister {
 	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
 		const struct credential_settings *credential, model_lister_visit *visit, void *context);
 	const char *price_update; /* the path of the stored update; "": there is none; NULL: the one in data_dir */
+	const char *data_dir;     /* for list(): that of the settings which are being loaded; else NULL */
 };
 
 /* Call after the providers are derived. This also runs after validation errors, so any string may be missing. */

@@ -154,6 +154,7 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 	config_report_init(&errors, scratch);
 	config_report_init(&warnings, scratch);
 	source.unset_later = true;
+	source.warnings = &warnings;
 	load.root = config_parse(&source, scratch, &errors);
 	if (!scratch->failed)
 		loaded->digest = settings_digest_make(load.root, &loaded->memory);

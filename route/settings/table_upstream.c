@@ -338,7 +338,8 @@ static const struct schema_field model_fields[] = {
 		.max = 1000,
 		.fallback = "0.5",
 		PRESENT(struct model_settings, has_quality),
-		.meaning = "For `auto`. A value in the catalog replaces the default."},
+		.meaning = "For `auto`. A value in the catalog replaces the default. With `null`, `auto` "
+			   "passes over a model that the catalog does not rate."},
 	{.name = "capabilities",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct model_settings, capabilities),

@@ -39,4 +39,4 @@ obj-y += what_if.o
 obj-y += report.o
 test-y += kept_pages_test
 $B/route/admin/api/tests/kept_pages_test: $B/route/serve/attempt/tests/models.o $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o
-obj-y += standing.o
+obj-y += refusals.o standing.o

@@ -31,6 +31,7 @@ const struct route *const admin_routes[] = {
 	admin_semantic_routes,
 	admin_spend_routes,
 	admin_standing_routes,
+	admin_refusals_routes,
 	admin_status_routes,
 	admin_tenants_routes,
 	admin_what_if_routes,

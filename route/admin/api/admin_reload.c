@@ -34,8 +34,9 @@ struct reload_job {
 	char *json;               /* the response for RELOAD_ANSWERED, on the heap */
 	size_t json_bytes;
 	struct text errors, answer, unconfirmed;
-	bool shared; /* The change was sent to the cluster. */
-	bool edit_ignored, removes_used, lacks_memory;
+	struct text muted; /* lines */
+	bool shared;       /* The change was sent to the cluster. */
+	bool edit_ignored, removes_used, lacks_memory, is_audited;
 	struct json_items changes, effects, warnings;
 	struct tenancy_ask audit;
 };
@@ -87,10 +88,20 @@ static void end_item(struct json_items *items, const struct text *text)
 		items->text = *text;
 }
 
+void reload_job_mute(struct reload_job *job, const char *message)
+{
+	if (job->muted.size + strlen(message) < job->muted.capacity)
+		text_append(&job->muted, message, "\n");
+}
+
 void reload_job_warning(struct reload_job *job, const char *line)
 {
-	struct text text = begin_item(&job->warnings);
+	struct text text;
 
+	for (struct slice rest = text_slice(&job->muted); rest.size;)
+		if (slice_ends_with(slice_of_string(line), slice_cut(&rest, '\n')))
+			return;
+	text = begin_item(&job->warnings);
 	text_json(&text, slice_of_string(line));
 	end_item(&job->warnings, &text);
 }
@@ -186,10 +197,8 @@ static void put_items(struct text *json, const char *count_name, const char *nam
 	text_append(json, text_slice(&items->text), "]");
 }
 
-/* The reload stands even when the store cannot take its audit record. */
-static void on_audited(struct tenancy_ask *audit)
+static void send_result(struct reload_job *job)
 {
-	struct reload_job *job = container_of(audit, struct reload_job, audit);
 	struct text *answer = &job->answer;
 
 	answer->size--; /* Drop the closing brace, to extend the audited object. */
@@ -201,7 +210,7 @@ static void on_audited(struct tenancy_ask *audit)
 	put_items(answer, "warning_count", "warnings", &job->warnings);
 	if (job->edit_ignored)
 		json_put_bool(answer, "edit_ignored", true);
-	text_string(answer, audit->status == 200 ? ",\"audited\":true}\n" : ",\"audited\":false}\n");
+	text_string(answer, job->is_audited ? ",\"audited\":true}\n" : ",\"audited\":false}\n");
 	if (job->refusal.status && (job->order.change || !job->request->gone))
 		refuse(job->request, job->order.change, &job->refusal);
 	else if (job->order.change)
@@ -209,6 +218,26 @@ static void on_audited(struct tenancy_ask *audit)
 	else if (!job->request->gone)
 		request_answer_json(job->request, answer);
 	request_release(job->request);
+}
+
+/* A provider that is added anew does not inherit the pause of a removed one. */
+static void end_next_pause(struct tenancy_ask *audit)
+{
+	struct reload_job *job = container_of(audit, struct reload_job, audit);
+
+	free(audit->replication.unconfirmed);
+	if (audit->status == 200 && admin_end_inherited_pause(job->request, &audit->note))
+		tenancy_ask_start(job->request->worker->services->tenancy, audit);
+	else
+		send_result(job);
+}
+
+/* The reload stands even when the store cannot take its audit record. */
+static void on_audited(struct tenancy_ask *audit)
+{
+	container_of(audit, struct reload_job, audit)->is_audited = audit->status == 200;
+	audit->done = end_next_pause;
+	end_next_pause(audit);
 }
 
 /* The tenancy handles messages in order, so every shard has the new configuration when it replies to this note. */
@@ -341,6 +370,7 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 		.answer =
 			arena_text(&request->arena, 2 * LIST_BYTES + EFFECTS_BYTES + CONFIG_NAMES_BYTES + FRAME_BYTES),
 		.unconfirmed = arena_text(&request->arena, CONFIG_NAMES_BYTES),
+		.muted = arena_text(&request->arena, LIST_BYTES),
 		.changes.text = arena_text(&request->arena, LIST_BYTES),
 		.effects.text = arena_text(&request->arena, EFFECTS_BYTES),
 		.warnings.text = arena_text(&request->arena, LIST_BYTES),

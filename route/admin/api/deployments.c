@@ -69,6 +69,20 @@ static bool is_failing(struct deployment *d, const struct deployment_figures *f)
 	return never_serves || deployment_last_error(d).at_ns >= since_ns + FAILING_NS;
 }
 
+/* A breaker stays half open until a call probes it, so after a quiet time nobody knows whether it is still down. */
+static const char *trouble_of(const struct deployment_option *use, const struct deployment_figures *f, uint64_t now_ns)
+{
+	if (f->disabled)
+		return nullptr;
+	if (f->rejected)
+		return "rejected";
+	if (state_of(use, f, now_ns) == STATE_NO_CREDENTIAL)
+		return "no_credential";
+	if (f->breaker != BREAKER_CLOSED)
+		return f->breaker == BREAKER_OPEN || f->recent[RECENT_FAILED] ? "down" : "was_down";
+	return is_failing(use->of, f) ? "failing" : nullptr;
+}
+
 /* A provider's words name accounts and cloud resources, which are not for every role that sees deployments. */
 static void add_history(struct deployment *d, const struct deployment_figures *f, bool shows_words, struct text *text)
 {
@@ -111,6 +125,7 @@ static void print_deployment(
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
 	json_put_string(text, "state", state_names[state_of(first_use, &f, now_ns)]);
+	json_put_string(text, "trouble", trouble_of(first_use, &f, now_ns));
 	json_put_bool(text, "listed_or_used", deployment_matters(first_use, &f));
 	json_put_bool(text, "rejected", f.rejected);
 	json_put_string(text, "breaker", breaker_names[f.breaker]);
@@ -241,7 +256,8 @@ static void note_down(
 	admin_note(request, note, text_slice(&text));
 }
 
-static void set_disabled(struct request *request, const struct target *target, bool disabled)
+/* Returns the note that makes it last. */
+static struct tenancy_note switch_target(struct request *request, const struct target *target, bool disabled)
 {
 	static const struct slice states[] = {{"{\"disabled\":false}", 18}, {"{\"disabled\":true}", 17}};
 	bool was_disabled = atomic_exchange(target->disabled, disabled);
@@ -257,7 +273,39 @@ static void set_disabled(struct request *request, const struct target *target, b
 	note.record = (struct record){.table = RECORDS_DISABLED,
 		.id = arena_copy(&request->arena, slice_of(id, sizeof(id))),
 		.value = disabled ? note.object : SLICE_NONE};
+	return note;
+}
+
+static void set_disabled(struct request *request, const struct target *target, bool disabled)
+{
+	const struct tenancy_note note = switch_target(request, target, disabled);
+
 	note_down(request, target, !disabled, &note);
+}
+
+static bool has_provider(const struct settings *settings, const char *name)
+{
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		if (strcmp(settings->providers[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+bool admin_end_inherited_pause(struct request *request, struct tenancy_note *note)
+{
+	struct deployment_walk walk = {.view = request->worker->snapshot->shared->deployments};
+
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
+		struct deployment *one = use->of;
+		const struct target whole = {nullptr, one->provider, one->provider->name, &one->provider->disabled};
+		const struct target part = {one, one->provider, one->name, &one->disabled};
+
+		if (!deployment_is_disabled(one) || has_provider(request->settings, whole.name))
+			continue;
+		*note = switch_target(request, atomic_load(whole.disabled) ? &whole : &part, false);
+		return true;
+	}
+	return false;
 }
 
 static void admin_deployment_disable(struct request *request)

@@ -85,6 +85,7 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 	json_put_u64_or_null(json, "max_output_tokens", model->max_output_tokens);
 	text_milli(json_put(json, "quality"), model->quality_milli);
 	json_put_bool(json, "quality_known", model->has_quality || model->has_catalog_quality);
+	json_put_bool(json, "by_name_only", model->by_name_only);
 	json_put_strings(json, "capabilities", model->capabilities.list, model->capabilities.count);
 	json_put_bool(json, "hosted", model->hosted);
 	text_char(json, '}');

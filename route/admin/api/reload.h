@@ -71,6 +71,7 @@ void reload_job_error(struct reload_job *job, const char *line);
 void reload_job_in_use(struct reload_job *job);       /* Its errors are refused with 409, and not with 400. */
 void reload_job_lacks_memory(struct reload_job *job); /* Likewise with 503. */
 void reload_job_warning(struct reload_job *job, const char *line);
+void reload_job_mute(struct reload_job *job, const char *message); /* Warnings that end so are left out. */
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
 void reload_job_effect(struct reload_job *job, const char *path, struct slice before, struct slice after);
 void reload_job_edit_ignored(struct reload_job *job); /* The cluster's version hides a new edit of the file. */

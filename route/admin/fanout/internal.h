@@ -114,11 +114,11 @@ void fanout_write(struct fanout *fanout, struct slice bytes);
 bool fanout_goes_on(struct fanout *fanout);
 void fanout_take(struct source *source, size_t bytes);
 
-fanout_step merge_found, merge_sums, merge_runs, merge_audit; /* merge_documents.c */
-fanout_step merge_alone, merge_newest, merge_sum_lines;       /* merge_lines.c */
-fanout_step merge_events;                                     /* merge_events.c */
-fanout_step merge_people, merge_trails;                       /* merge_people.c */
-fanout_step merge_latency;                                    /* merge_latency.c */
+fanout_step merge_found, merge_sums, merge_runs, merge_rows, merge_audit; /* merge_documents.c */
+fanout_step merge_alone, merge_newest, merge_sum_lines;                   /* merge_lines.c */
+fanout_step merge_events;                                                 /* merge_events.c */
+fanout_step merge_people, merge_trails;                                   /* merge_people.c */
+fanout_step merge_latency;                                                /* merge_latency.c */
 
 bool list_cursor_read(struct slice text, struct list_cursor *cursor);
 bool events_cursor_read(struct fanout *fanout);

@@ -1,4 +1,5 @@
-/* Merges of complete responses: a single receipt, sums, and a page of the audit log. The last two are offloaded. */
+/* Merges of complete responses: one receipt, sums, rows, and a page of the audit log. All but the first are offloaded.
+ */
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
@@ -330,6 +331,39 @@ static void work_runs(void *fanout)
 void merge_runs(struct fanout *fanout)
 {
 	offload(fanout, work_runs);
+}
+
+/* ---- the rows of all members, as they are ---- */
+
+static bool read_rows(struct merging *merging, const struct source *, json_ref data)
+{
+	if (data == JSON_NONE)
+		return false;
+	for (json_ref at = json_first(merging->json, data); at != JSON_NONE; at = json_next(merging->json, at))
+		merging->rows[merging->count++] = (struct sum_row){.names = json_raw(merging->json, at)};
+	return true;
+}
+
+static void print_rows(struct merging *merging)
+{
+	struct text *out = open_output(merging, 0, merging->count, strlen(","));
+
+	text_literal(out, "{\"data\":[");
+	for (size_t i = 0; i < merging->count; i++)
+		text_add(json_put(out, nullptr), merging->rows[i].names);
+	text_char(out, ']');
+	fanout_print_unanswered(merging->fanout, out);
+	text_literal(out, "}\n");
+}
+
+static void work_rows(void *fanout)
+{
+	merge_documents(fanout, read_rows, print_rows);
+}
+
+void merge_rows(struct fanout *fanout)
+{
+	offload(fanout, work_rows);
 }
 
 /* ---- the audit log: a row's order is its ULID, its names are the record, and its first figure is its source ---- */

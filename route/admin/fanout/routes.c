@@ -241,6 +241,12 @@ static void plan_offboarding(struct fanout *fanout)
 	fanout->merge = merge_trails;
 }
 
+static void plan_rows(struct fanout *fanout)
+{
+	pass_cursor(fanout);
+	fanout->merge = merge_rows;
+}
+
 static void plan_purge(struct fanout *fanout)
 {
 	pass_cursor(fanout);
@@ -283,6 +289,7 @@ static const struct route_plan {
 	{HTTP_GET, SLICE_INIT("/admin/people/*"), .plan = plan_people, .absent = ABSENT_CALLS},
 	{HTTP_POST, SLICE_INIT("/admin/people/*/offboard"), .plan = plan_offboarding},
 	{HTTP_GET, SLICE_INIT("/admin/audit"), .plan = plan_audit},
+	{HTTP_GET, SLICE_INIT("/admin/refusals"), .plan = plan_rows},
 	{HTTP_GET, SLICE_INIT("/admin/live"), .plan = plan_live},
 	{HTTP_DELETE, SLICE_INIT("/admin/cache"), .plan = plan_purge},
 };

@@ -182,7 +182,7 @@ struct tenancy_ask {
 	struct slice part;        /* of a project: an endpoint's slug, empty for all of them; NULL data: the whole */
 	struct slice body;        /* with BUFFER_PADDING_BYTES behind it */
 	struct slice if_match;    /* the header, for a change; empty: there is none */
-	struct slice idempotency_key; /* likewise, for TENANCY_CREATE */
+	struct slice idempotency_key; /* likewise, for TENANCY_CREATE and TENANCY_ROTATE */
 	struct slice trail;       /* of TENANCY_OFFBOARD: the other nodes' parts, joined */
 	struct trie *offboarded;  /* of the same: it gets each known spelling of the person's ids */
 	bool holds_up_call;       /* So the answer does not wait for a cluster's other nodes. */

@@ -384,13 +384,23 @@ static const struct schema_field meta_fields[] = {
 	ROW_TEXT("maker", struct tenant_meta, maker), /* a row may end */
 	ROW_TEXT("maker_name", struct tenant_meta, maker_name),
 	ROW_SHA256("request_sha256", request_sha256),
+	ROW_SHA256("rotation_sha256", rotation_sha256),
 };
 const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
+/* Returns how many of the last fields say nothing. Earlier releases do not know them. */
+static unsigned idle_field_count(const struct tenant_meta *meta)
+{
+	if (replay_is_set(meta->rotation_sha256))
+		return 0;
+	if (replay_is_set(meta->request_sha256))
+		return 1;
+	return meta->maker ? 2 : 4 + !meta->ungranted_weight;
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
-	const unsigned left_out = replay_is_possible(tenant) ? 0 : tenant->meta.maker ? 1 : 3 + !tenant->meta.ungranted_weight;
-	const struct schema meta = {meta_fields, tenant_meta_schema.count - left_out};
+	const struct schema meta = {meta_fields, tenant_meta_schema.count - idle_field_count(&tenant->meta)};
 
 	assert(!tenant->abridged);
 	text_literal(json, "{\"meta\":{");

@@ -45,6 +45,7 @@ struct tenant_meta {
 	char *secret_prefix;                     /* what people may see of it */
 	char *maker, *maker_name;                /* of a key that an admin made who signed in; else NULL */
 	uint8_t request_sha256[32];              /* of its creation with an Idempotency-Key: see replay.h; else zeros */
+	uint8_t rotation_sha256[32];             /* likewise, of a key's last such rotation */
 	int32_t ungranted_weight;                /* a key's */
 	struct unknown_settings unknown;         /* found when the row was read, and no member of it */
 };

@@ -192,7 +192,7 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
 	const struct key_settings *key = &tenant->item.key;
 	char memory[REPLAY_NAME_BYTES];
-	const char *request = replay_is_possible(tenant) ? replay_name(tenant->meta.request_sha256, memory) : nullptr;
+	const char *request = replay_name(tenant->meta.request_sha256, memory);
 
 	if (!link_group(index, tenant, GROUP_WORKSPACE, tenant_workspace_of(shape, &tenant->item), in) ||
 		!link_group(index, tenant, GROUP_REQUEST, request, in))

@@ -421,6 +421,15 @@ static bool read_overlap(struct draft *d, uint64_t *overlap_ns)
 	return draft_is_sound(d);
 }
 
+/* A key has two secrets at most. */
+static bool may_overlap(struct draft *d, const struct tenant *key)
+{
+	return key->meta.previous_until_ns <= stored_objects_now_ns(d->tenancy) ||
+	       draft_refuse(d, 409, SLICE("overlap_running"), "overlap_seconds",
+		       "The secret before the last rotation still works, and another rotation would end it at once. Wait until "
+		       "it ends, end it first, or rotate without an overlap.");
+}
+
 static bool rotate(struct draft *d, const void *item, struct tenant *before)
 {
 	uint64_t overlap_ns, now_ns = tenancy_wall_ns(d->tenancy);
@@ -432,14 +441,13 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 		return false;
 	if (!read_overlap(d, &overlap_ns) || !tenancy_may_audit(d->tenancy, d->ask))
 		return false;
-	if (overlap_ns &&
-		before->meta.previous_until_ns > stored_objects_now_ns(d->tenancy)) /* a key has two secrets at most */
-		return draft_refuse(d, 409, SLICE("overlap_running"), "overlap_seconds",
-			"The secret before the last rotation still works, and another rotation would end it at once. Wait until "
-			"it ends, end it first, or rotate without an overlap.");
 	after = tenant_copy(before, d->tenancy->json);
 	if (!after)
 		return draft_refuse_memory(d);
+	if (!replay_is_first_rotation(d, after) || (overlap_ns && !may_overlap(d, before))) {
+		tenant_give(&after);
+		return false;
+	}
 	if (after->kind == TENANT_KEY)
 		after->item.key.disabled = tenant_tables_disables_stored(&d->tenancy->tables, before);
 	memcpy(after->meta.previous_sha256, before->meta.secret_sha256, sizeof(after->meta.previous_sha256));

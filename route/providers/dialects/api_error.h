@@ -32,6 +32,7 @@ struct api_error {
 	struct slice own_message;      /* with `failure`: the same in the gateway's words alone */
 	struct slice provider_message; /* without secrets; it may quote a prompt or an answer */
 	const struct error_names *provider_names;
+	const struct kept_refusal *refusal; /* by a budget or a balance */
 };
 
 #define API_NO_MEMORY_MESSAGE "The gateway is out of memory. Try again in a moment."

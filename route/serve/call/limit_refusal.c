@@ -1,11 +1,13 @@
 /* The errors for when a limit is reached, or a budget or a balance has no room. */
 #include "route/serve/call/shared.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "core/civil.h"
 #include "core/clock.h"
+#include "route/metering/limits/refusals.h"
 #include "route/metering/money/calendar.h"
 #include "route/serve/call/estimates.h"
 #include "route/serve/call/other_model.h"
@@ -182,6 +184,27 @@ static int64_t spent_nusd(const struct budget_refusal *refusal)
 	return refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd);
 }
 
+/* Completes the call's error with what the node keeps of it, if it is the call's last word. */
+static enum call_step refuse_money(struct call *call, struct kept_refusal facts)
+{
+	struct kept_refusal *refusal = arena_alloc(&call->request->arena, sizeof(*refusal));
+	struct slice owner = SLICE("");
+
+	if (!refusal)
+		return CALL_REFUSE;
+	if (facts.place == BUDGET_USER)
+		owner = slice_of_string(call_user_name(call));
+	else if (facts.place == BUDGET_TAG || facts.place == BUDGET_ENDPOINT)
+		owner = call->error.scope_name;
+	*refusal = facts;
+	snprintf(refusal->key, sizeof(refusal->key), "%s", call->request->key->id);
+	snprintf(refusal->owner, sizeof(refusal->owner), "%.*s", SLICE_ARGUMENTS(owner));
+	refusal->last_ns = call_wall_ns(call);
+	refusal->request = call->request->id;
+	call->error.refusal = refusal;
+	return CALL_REFUSE;
+}
+
 static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
@@ -204,14 +227,16 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 			call, &message, SLICE("This workspace's balance does not cover this request.")),
 		.scope = budget_scope_name(BUDGET_BALANCE),
 		.final = true};
-	return CALL_REFUSE;
+	return refuse_money(call,
+		(struct kept_refusal){.place = BUDGET_BALANCE, .window = BUDGET_WINDOWS, .needed_nusd = limit->ask.nusd});
 }
 
 static enum call_step over_budget(
-	struct call *call, enum budget_place place, struct named_scope owner, const char *kind, struct text *message)
+	struct call *call, struct kept_refusal facts, struct named_scope owner, struct text *message)
 {
+	const char *kind = facts.window == BUDGET_WINDOWS ? "per_request" : budget_window_name(facts.window);
 	const struct slice otherwise = SLICE("A budget has too little left for this request.");
-	bool of_defined_endpoint = place == BUDGET_ENDPOINT && call->endpoint->project->kind == PROJECT_ENDPOINTS;
+	bool of_defined_endpoint = facts.place == BUDGET_ENDPOINT && call->endpoint->project->kind == PROJECT_ENDPOINTS;
 
 	call->error = (struct api_error){.status = of_defined_endpoint ? 422 : 402,
 		.type = SLICE("budget_exceeded"),
@@ -221,7 +246,7 @@ static enum call_step over_budget(
 		.kind = slice_of_string(kind),
 		.final = true};
 	api_error_set_scope(&call->error, owner);
-	return CALL_REFUSE;
+	return refuse_money(call, facts);
 }
 
 /*
@@ -239,7 +264,7 @@ static bool may_tell_spend(const struct call *call, const struct budget_refusal 
 	       !request_user_terms(request, slice_of_string(call_user_name(call))).has_budget_in_team;
 }
 
-/* The dashboard reads the tag, the models and the last two amounts of the first sentence from receipts. */
+/* The holder's page reads the tag, the models and the last two amounts of the first sentence from receipts. */
 static void print_budget(
 	const struct limit_request *limit, struct named_scope owner, bool tells_spend, struct text *message)
 {
@@ -283,7 +308,12 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	add_reset(&message, calendar, end);
 	text_append(&message, " ", advice(call, limit), ", or ask for a higher budget.");
 	name_release(refusal, &message);
-	over_budget(call, refusal->place, owner, budget_window_name(refusal->window), &message);
+	over_budget(call,
+		(struct kept_refusal){.place = refusal->place,
+			.window = refusal->window,
+			.meter = refusal->meter,
+			.needed_nusd = limit->ask.nusd},
+		owner, &message);
 	call->error.resets_at_ns = end * BUDGET_QUARTER_NS;
 	return CALL_REFUSE;
 }
@@ -366,13 +396,18 @@ enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)
 	const struct limit_subject *subject = call->limits.key.subject;
 	struct named_scope owner = call_name_budget(call, subject->per_request_place, find_tag(call, sets_per_request));
 	struct text message = arena_text(&call->request->arena, REFUSAL_BYTES);
+	struct kept_refusal facts = {
+		.place = subject->per_request_place, .window = BUDGET_WINDOWS, .needed_nusd = least_nusd};
+	struct budget_scope user;
 
+	if (facts.place == BUDGET_USER && call_user_scope(call, &user))
+		facts.meter = user.meter;
 	limit_add_most_usd(&message, "This request may cost up to ", least_nusd);
 	text_literal(&message, ", and one request of ");
 	named_scope_print(owner, false, &message);
 	limit_add_usd(&message, " may cost ", subject->per_request_nusd);
 	text_literal(&message, ". Send less, allow fewer output tokens, or use a cheaper model.");
-	return over_budget(call, subject->per_request_place, owner, "per_request", &message);
+	return over_budget(call, facts, owner, &message);
 }
 
 /* With estimates, a budget that has written 0 is to blame before one that has written nothing. */

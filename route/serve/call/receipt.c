@@ -2,6 +2,7 @@
 #include "route/serve/call/shared.h"
 
 #include "core/clock.h"
+#include "route/metering/limits/refusals.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/call/interim.h"
 #include "store/interim.h"
@@ -261,6 +262,21 @@ static __attribute__((noinline)) bool append_later(struct call *call)
 	return true;
 }
 
+/* A kept refusal leads to its receipt, so a call without one leaves none. */
+static void keep_refusal(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct limit_subject *subject = call->limits.key.subject;
+	struct refusals *refusals = request->worker->services->refusals;
+
+	if (!refusals)
+		return;
+	if (request->status == 402 && call->error.refusal)
+		refusals_note(refusals, call->error.refusal);
+	else if (call->outcome == OUTCOME_SERVED && subject && (subject->has_budget || subject->has_balance))
+		refusals_end(refusals, request->key->id, subject);
+}
+
 /* Returns true if stored() will be called. */
 static bool append(struct call *call)
 {
@@ -271,6 +287,7 @@ static bool append(struct call *call)
 	fill_accounts(call, &call->charge, accounts, &call->receipt);
 	fill_caller(call, &call->receipt);
 	fill_outcome(call, &call->receipt);
+	keep_refusal(call);
 	if (call->kind->fill_receipt)
 		call->kind->fill_receipt(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};

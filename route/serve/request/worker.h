@@ -38,6 +38,7 @@ struct services {
 	struct store *store;
 	struct lockout *lockout; /* NULL: nobody is ever locked out */
 	struct run_table *runs;
+	struct refusals *refusals; /* NULL: none is kept */
 	struct node_memos memos;
 	struct guard_quotas *guard_quotas;
 	struct tenancy *tenancy;

@@ -89,6 +89,7 @@ static bool send_text(
 		return client_fail(client, "out of memory");
 	text_char(&body, '{');
 	json_put_text(&body, "text", text);
+	json_put_string(&body, "origin", "file");
 	if (version.data)
 		json_put_text(&body, "version", version);
 	text_char(&body, '}');
@@ -109,24 +110,38 @@ static void print_complaints(const struct client *client, const char *file, cons
 	}
 }
 
-/* Prints the errors, and in a dry run the plan. Returns whether the text is valid. */
+/* Returns why the checked text is not to be applied, or NULL. */
+static const char *objection_to(const struct client *client, const struct arguments *arguments)
+{
+	if (!client_has_text(client, 0, "ok", "true"))
+		return "the file has errors, so nothing was applied";
+	if (client_first(client, 0, "undoes") == JSON_NONE || argument(arguments, "yes"))
+		return nullptr;
+	return "nothing was applied. To keep those changes, copy them into the file from the dashboard's page "
+	       "Configuration. To undo them, add --yes.";
+}
+
+/* Prints what stands against the text, and in a dry run the plan. Returns whether it may be applied. */
 static bool check_text(struct client *client, const struct arguments *arguments, struct slice text)
 {
-	const char *file = argument(arguments, "file");
-	bool is_valid;
+	const char *file = argument(arguments, "file"), *objection;
+	const char *path = argument(arguments, "force") ? "/admin/config/check?force=true" : "/admin/config/check";
 
-	if (!send_text(client, "POST", "/admin/config/check", text, SLICE_NONE))
+	if (!send_text(client, "POST", path, text, SLICE_NONE))
 		return false;
-	is_valid = client_has_text(client, 0, "ok", "true");
-	if (is_valid && !argument(arguments, "dry-run"))
+	objection = objection_to(client, arguments);
+	for (json_ref at = client_first(client, 0, "undoes"); at != JSON_NONE; at = json_next(client->parser, at))
+		terminal_print_line("tollgate: ", json_string(client->parser, at), stderr);
+	if (!objection && !argument(arguments, "dry-run"))
 		return true;
 	if (client->json)
-		return client_show(client, 0) && is_valid;
+		return client_show(client, 0) && !objection;
 	print_complaints(client, file, "errors", ": ");
 	print_complaints(client, file, "warnings", ": warning: ");
-	if (!is_valid)
-		return client_fail(client, "the file has errors, so nothing was applied");
 	print_changes(client, true);
+	fflush(stdout);
+	if (objection)
+		return client_fail(client, "%s", objection);
 	puts("Nothing was applied.");
 	return true;
 }
@@ -207,7 +222,7 @@ static const struct command_option options[] = {
 	{"file", "FILE", .help = "replace the gateway's file with this one, and apply it", .excludes = "publish"},
 	{.name = "force", .help = "remove a provider, a model or a team even if it is in use"},
 	{.name = "publish", .help = "make the shared sections of this node's file the cluster's next version"},
-	{.name = "yes", .help = "publish even if that undoes changes made through the admin API", .needs = "publish"},
+	{.name = "yes", .help = "with --file or --publish, also undo changes made through the admin API"},
 	{0},
 };
 

@@ -1,12 +1,18 @@
 #include "tools/tollgate/config/provider_lists.h"
 
 #include "core/clock.h"
+#include "route/settings/load.h"
+#include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/config/list_fetch.h"
 
+#include <inttypes.h>
+#include <limits.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <xxhash.h>
 
 enum { WAIT_FIRST_S = 1, WAIT_MAX_S = 30 };
 
@@ -17,6 +23,7 @@ struct provider_list {
 	unsigned wait_s; /* the delay from the last failure to the retry; 0: none is due */
 	uint64_t due_ns;
 	bool rejected; /* the provider will not give it until the configuration changes */
+	bool is_new;   /* `models` is not in data_dir yet */
 	bool in_round; /* it is due because a caller has named an unknown model */
 };
 
@@ -62,6 +69,37 @@ static struct provider_list *find_or_add(struct provider_lists *lists, const str
 	return list;
 }
 
+#define FOLDER "model-lists"
+
+/* A key has a URL, which may hold a secret. */
+static const char *path_of(const struct provider_list *list, const char *data_dir, char path[static PATH_MAX])
+{
+	const uint64_t name = XXH3_64bits(list->key, strlen(list->key));
+
+	return snprintf(path, PATH_MAX, "%s/" FOLDER "/%016" PRIx64, data_dir, name) < PATH_MAX ? path : "";
+}
+
+/* After a failure, the next process only lacks this list. */
+static void store_list(struct provider_list *list, const char *data_dir)
+{
+	char path[PATH_MAX];
+
+	list->is_new = false;
+	snprintf(path, sizeof(path), "%s/" FOLDER, data_dir);
+	mkdir(path, 0700);
+	private_file_replace(path_of(list, data_dir, path), slice_of_string(list->models));
+}
+
+static void recall_list(struct provider_list *list, const char *data_dir)
+{
+	char path[PATH_MAX], *data = nullptr;
+	size_t size = 0;
+
+	if (settings_read_file(path_of(list, data_dir, path), &data, &size) == 0)
+		list->models = strndup(data, size);
+	free(data);
+}
+
 /* The provider's fields have not been checked against each other yet. */
 static bool can_ask(const struct provider_settings *provider, const struct credential_settings *credential)
 {
@@ -91,6 +129,7 @@ static bool take_result(struct provider_list *list, const struct list_result *re
 	plan_retry(list, !result->models && !result->for_good);
 	list->rejected = !list->in_round && !result->models && result->for_good;
 	list->in_round = false;
+	list->is_new |= differs;
 	if (result->models) {
 		free(list->models);
 		list->models = result->models;
@@ -112,6 +151,8 @@ static void ask_now(struct provider_lists *lists, struct provider_list *list, co
 	}
 	if (result.models)
 		return;
+	if (list && !list->models && lists->lister.data_dir)
+		recall_list(list, lists->lister.data_dir);
 	memcpy(lists->failure, result.why, sizeof(result.why));
 	snprintf(line, sizeof(line), "provider %s did not list its models (%s): its wildcards serve %s until %s",
 		provider->name, result.why, list && list->models ? "its last list" : "only the catalog's models",
@@ -269,6 +310,9 @@ bool provider_lists_tick(struct provider_lists *lists, const struct settings *se
 {
 	struct provider_list *first = NULL;
 
+	for (struct provider_list *list = lists->last_lists; list; list = list->next)
+		if (list->is_new)
+			store_list(list, settings->data_dir);
 	if (lists->retry && lists->retry->fetch)
 		return sem_trywait(&lists->retry->answered) == 0 && finish_retry(lists->retry);
 	for (struct provider_list *list = lists->last_lists; list; list = list->next)

@@ -1,6 +1,7 @@
 /*
  * Asks providers which models they have, for wildcards. Only the control thread uses it, and waits for the responses at
  * the start and at a reload. If a provider does not respond, its last list is kept, and another thread retries.
+ * A serving gateway keeps the lists in data_dir/model-lists, so a restart during an outage loses no model.
  */
 #ifndef TOOLS_TOLLGATE_CONFIG_PROVIDER_LISTS_H
 #define TOOLS_TOLLGATE_CONFIG_PROVIDER_LISTS_H

@@ -1,6 +1,7 @@
 /*
- * The parts of the shared sections that the admin API has changed since a file was last in force, so that publishing
- * a file undoes none of them unasked. The list travels with each version, because a node may lack the earlier ones.
+ * The parts of the configuration that the admin API has changed since a file was last published or sent, so that the
+ * next file undoes none of them unasked. The list of a cluster's shared sections travels with each version, because a
+ * node may lack the earlier ones. That of a node's file is data_dir/config-edits.
  *
  * It has the paths of route/settings/changes.h, each between two line breaks. An empty text says that any part may have
  * been changed: release 0.5.0 stored the version, or its list grew too long.
@@ -8,13 +9,15 @@
 #include "tools/tollgate/editor/edit.h"
 
 #include "route/settings/changes.h"
+#include "tools/tollgate/cli/private_file.h"
 
 enum { LIST_BYTES = 32 << 10 };
 
 struct comparison {
 	struct edit *edit;
+	struct slice before;
 	struct text list;
-	void (*tell)(struct reload_job *job, const char *line);
+	api_changes_tell *tell;
 	bool undoes;
 };
 
@@ -36,15 +39,30 @@ static struct slice served_text(struct edit *edit)
 static struct comparison begin(struct edit *edit)
 {
 	const struct shared_version *served = &edit->basis->stored.version;
-	struct comparison comparison = {edit, .list = edit_text(edit, LIST_BYTES)};
+	struct comparison comparison = {edit, served_text(edit), .list = edit_text(edit, LIST_BYTES)};
 
 	text_add(&comparison.list, shared_version_has_sections(served) ? served->api_changes : API_CHANGES_NONE);
 	return comparison;
 }
 
+static const char *path_of(struct edit *edit)
+{
+	return edit_print(edit, "%s/config-edits", edit->editor->data_dir);
+}
+
+static struct comparison begin_in_file(struct edit *edit)
+{
+	struct comparison comparison = {edit, edit->file.text, .list = edit_text(edit, LIST_BYTES)};
+	struct slice list;
+
+	text_add(
+		&comparison.list, edit_read_file(edit, path_of(edit), LIST_BYTES, &list) < 0 ? API_CHANGES_NONE : list);
+	return comparison;
+}
+
 static void compare(struct comparison *comparison, struct slice text, settings_tell_change *on_change)
 {
-	const struct settings_outline before = outline_of(comparison->edit, served_text(comparison->edit));
+	const struct settings_outline before = outline_of(comparison->edit, comparison->before);
 	const struct settings_outline after = outline_of(comparison->edit, text);
 
 	settings_changes(&before, &after, on_change, comparison);
@@ -64,12 +82,21 @@ static void add_path(void *context, const char *path, const char *)
 		text_append(&comparison->list, path, "\n");
 }
 
-struct slice api_changes_with(struct edit *edit, struct slice text)
+static struct slice extended(struct comparison comparison, struct slice text)
 {
-	struct comparison comparison = begin(edit);
-
 	compare(&comparison, text, add_path);
 	return comparison.list.full ? SLICE("") : text_slice(&comparison.list);
+}
+
+struct slice api_changes_with(struct edit *edit, struct slice text)
+{
+	return extended(begin(edit), text);
+}
+
+int api_changes_keep(struct edit *edit, struct slice text)
+{
+	return private_file_replace(
+		path_of(edit), edit->is_from_file ? API_CHANGES_NONE : extended(begin_in_file(edit), text));
 }
 
 static void tell_if_undone(void *context, const char *path, const char *change)
@@ -79,17 +106,28 @@ static void tell_if_undone(void *context, const char *path, const char *change)
 	if (!is_listed(comparison, path))
 		return;
 	comparison->undoes = true;
-	comparison->tell(comparison->edit->job,
+	comparison->tell(comparison->edit,
 		edit_print(comparison->edit,
 			"%s is %s by the file, which %s a change made in the dashboard or the admin API", path, change,
 			comparison->list.size ? "undoes" : "may undo"));
 }
 
-bool api_changes_undone(struct edit *edit, struct slice text, void (*tell)(struct reload_job *job, const char *line))
+static bool undoes(struct comparison comparison, struct slice text, api_changes_tell *tell)
 {
-	struct comparison comparison = begin(edit);
-
 	comparison.tell = tell;
 	compare(&comparison, text, tell_if_undone);
 	return comparison.undoes;
+}
+
+bool api_changes_undone(struct edit *edit, struct slice text, api_changes_tell *tell)
+{
+	return undoes(begin(edit), text, tell);
+}
+
+void api_changes_undone_in_file(struct edit *edit, struct slice text, api_changes_tell *tell)
+{
+	undoes(begin_in_file(edit), text, tell);
+	if (edit->basis->shares)
+		api_changes_undone(
+			edit, basis_reveal(shared_part(edit, text), edit->editor->data_dir, &edit->memory), tell);
 }

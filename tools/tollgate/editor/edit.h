@@ -32,11 +32,12 @@ struct edit {
 	bool needs_restart;               /* the text that edit_accepts() has seen */
 	bool stops_sharing;               /* likewise */
 	bool publishes_file;              /* The next version is the host's file as it is now. */
-	bool changes_prices;              /* The next version differs in nothing else. */
+	bool is_from_file;   /* The posted text is kept elsewhere, as in git, and is no edit of this one. */
+	bool changes_prices; /* The next version differs in nothing else. */
 	struct config_memory memory;
 	struct config_report errors, warnings;
-	struct text effects;  /* of a check: the items of a JSON list */
-	struct shifts shifts; /* caused by restoring secrets in the posted text */
+	struct text effects, undone; /* of a check: the items of JSON lists */
+	struct shifts shifts;        /* caused by restoring secrets in the posted text */
 	struct json_parser *body;
 	struct config_file file;
 };
@@ -52,6 +53,7 @@ void edit_answer(struct edit *edit, const struct text *json);
 /* editor.c */
 bool edit_accepts(struct edit *edit, struct slice text);      /* as a configuration, without asking any provider */
 struct slice edit_diff(struct edit *edit, struct slice text); /* from the file, without secrets */
+void edit_mute_lasting_warnings(struct edit *edit);           /* those that the file gives as it is */
 
 /* config_file.c */
 int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct slice *text); /* 0 or -errno */
@@ -66,8 +68,9 @@ void config_file_refuse_changed(struct edit *edit);
 void config_file_apply(struct edit *edit, struct slice text);
 void config_file_replace(struct edit *edit, struct slice text);
 
-/* shared.c. The first three are only for cluster.shared_config. */
+/* shared.c. The first four are only for cluster.shared_config. */
 void shared_open(struct edit *edit);
+bool shared_takes(struct edit *edit, struct slice text); /* False: the job was refused. */
 void shared_apply(struct edit *edit, struct slice text);
 void shared_change_prices(struct edit *edit, struct slice prices); /* empty: the built-in ones */
 struct slice shared_part(struct edit *edit, struct slice text);
@@ -81,7 +84,11 @@ void shared_follow(struct edit *edit);
 #define API_CHANGES_NONE SLICE("\n")
 struct slice api_changes_with(struct edit *edit, struct slice text);
 /* Reports each change that `text` would undo, and returns whether there is any. */
-bool api_changes_undone(struct edit *edit, struct slice text, void (*tell)(struct reload_job *job, const char *line));
+typedef void api_changes_tell(struct edit *edit, const char *line);
+bool api_changes_undone(struct edit *edit, struct slice text, api_changes_tell *tell);
+/* The same for a whole text in the place of this node's file. The first returns 0 or -errno. */
+int api_changes_keep(struct edit *edit, struct slice text);
+void api_changes_undone_in_file(struct edit *edit, struct slice text, api_changes_tell *tell);
 
 /* history.c. `actor` has NULL data for a version that was written by other means. */
 int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 or -errno */

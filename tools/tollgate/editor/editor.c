@@ -5,14 +5,19 @@
 #include "core/json_write.h"
 #include "core/kconfig.h"
 #include "route/admin/recommendations/change.h"
+#include "route/routing/deployments/allowed.h"
 #include "route/settings/exposure.h"
 #include "route/settings/changes.h"
+#include "route/settings/load.h"
 #include "route/control/snapshot/snapshot.h"
 #include "route/control/snapshot/tls.h"
+#include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/config/effects.h"
+#include "tools/tollgate/config/host.h"
 #include "tools/tollgate/editor/diff.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum {
 	MEMORY_BYTES_MAX = 512 << 20,
@@ -179,11 +184,23 @@ static void print_effect(void *context, const char *path, struct slice before, s
 		*list = json;
 }
 
+static bool spares_users(struct edit *edit, const struct settings *settings, char why[static EFFECTS_WHY_BYTES])
+{
+	struct in_force_past now = in_force_past_take(edit->editor->node);
+	const bool spares = effects_spare_users(&now, settings, why, EFFECTS_WHY_BYTES);
+
+	in_force_past_fini(&now);
+	return spares;
+}
+
+/* An editor asks its user about a removal when it saves. A script has only the check to go by. */
 static void check_effects(struct edit *edit, const struct settings *settings)
 {
-	char why[CONFIG_COMPLAINT_BYTES];
+	const bool may_remove = !edit->is_from_file || reload_job_order(edit->job)->is_forced;
+	char why[EFFECTS_WHY_BYTES];
 
-	if (effects_allow(edit->editor->node, settings, why, sizeof(why)))
+	if (effects_allow(edit->editor->node, settings, why, sizeof(why)) &&
+		(may_remove || spares_users(edit, settings, why)))
 		effects_predict(
 			edit->editor->node, settings, (struct effects_reader){print_effect, on_general_warning, edit});
 	else
@@ -191,17 +208,45 @@ static void check_effects(struct edit *edit, const struct settings *settings)
 }
 
 /* No provider is asked: a draft with a mistyped host must not send it a key. */
-static void review(struct edit *edit, struct slice text, struct text *changes)
+static struct settings *parse(
+	struct edit *edit, struct slice text, settings_complain *complain, settings_complain *warn)
 {
-	const struct settings *current = node_settings(edit->editor->node);
 	struct run_config *config = edit->editor->config;
 	struct text whole = edit_text(edit, text.size + edit->file.fixed.size);
 	struct settings *settings;
 
 	text_append(&whole, text, edit->file.fixed);
 	config->lists.offline = true;
-	settings = configuration_parse(&config->source, text_slice(&whole), on_error, on_warning, edit);
+	settings = configuration_parse(&config->source, text_slice(&whole), complain, warn, edit);
 	config->lists.offline = false;
+	return settings;
+}
+
+static void mute(void *edit, const char *message)
+{
+	reload_job_mute(((struct edit *)edit)->job, message);
+}
+
+static void mute_located(void *edit, unsigned, unsigned, const char *message)
+{
+	mute(edit, message);
+}
+
+void edit_mute_lasting_warnings(struct edit *edit)
+{
+	const struct settings *current = node_settings(edit->editor->node);
+
+	settings_free(parse(edit, edit->file.text, mute_located, mute_located));
+	exposure_list(current, mute, edit);
+	lists_review(current, mute, edit);
+	host_review_congestion(current, mute, edit);
+}
+
+static void review(struct edit *edit, struct slice text, struct text *changes)
+{
+	const struct settings *current = node_settings(edit->editor->node);
+	struct settings *settings = parse(edit, text, on_error, on_warning);
+
 	if (!settings)
 		return;
 	edit->stops_sharing = !basis_of(settings)->shares;
@@ -214,26 +259,56 @@ static void review(struct edit *edit, struct slice text, struct text *changes)
 	settings_free(settings);
 }
 
+/* Reads a body with `text`, and maybe `origin`. False: the job was refused. */
+static bool read_text_body(struct edit *edit, const char *const *fields)
+{
+	if (!edit_read_body(edit, fields) || !edit_requires(edit, "text"))
+		return false;
+	edit->is_from_file = slice_equal(edit_field(edit, "origin"), SLICE("file"));
+	if (edit->is_from_file || !edit_field(edit, "origin").data)
+		return true;
+	reload_job_refuse(edit->job, 400, SLICE("invalid_value"), "This field has to be \"file\".", SLICE("origin"));
+	return false;
+}
+
+/* Lines that do not fit are left out. */
+static void print_undone(struct edit *edit, const char *line)
+{
+	struct text json = edit->undone;
+
+	json_put_string(&json, nullptr, line);
+	if (!json.full)
+		edit->undone = json;
+}
+
 static void check(struct edit *edit)
 {
 	struct text changes = edit_text(edit, CHANGES_BYTES), json;
 	struct slice text, diff;
 	size_t bytes;
 
-	if (!edit_read_body(edit, (const char *const[]){"text", NULL}) || !edit_requires(edit, "text"))
+	if (!read_text_body(edit, (const char *const[]){"text", "origin", NULL}) ||
+		(edit->is_from_file && !config_file_is_writable(edit)))
 		return;
 	edit->effects = edit_text(edit, CHANGES_BYTES);
+	edit->undone = edit_text(edit, CHANGES_BYTES);
 	text = posted_text(edit);
 	if (text.data)
 		review(edit, text, &changes);
+	if (edit->is_from_file && !edit->errors.count) {
+		if (edit->basis->shares && !shared_takes(edit, text))
+			return;
+		api_changes_undone_in_file(edit, text, print_undone);
+	}
 	diff = edit_diff(edit, text);
 	bytes = diff.size + (size_t)(edit->errors.count + edit->warnings.count) * CONFIG_COMPLAINT_BYTES;
-	json = edit_text(edit, FRAME_BYTES + changes.size + edit->effects.size + ESCAPED_BYTES * bytes);
+	json = edit_text(edit, FRAME_BYTES + 3 * CHANGES_BYTES + ESCAPED_BYTES * bytes);
 	text_string(&json, edit->errors.count ? "{\"ok\":false,\"errors\":[" : "{\"ok\":true,\"errors\":[");
 	config_report_tell(&edit->errors, print_complaint, &json);
 	text_literal(&json, "],\"warnings\":[");
 	config_report_tell(&edit->warnings, print_complaint, &json);
 	text_append(&json, "],\"changes\":[", text_slice(&changes), "],\"effects\":[", text_slice(&edit->effects), "]");
+	text_append(&json, ",\"undoes\":[", text_slice(&edit->undone), "]");
 	json_put_text(&json, "diff", diff);
 	text_literal(&json, "}\n");
 	edit_answer(edit, &json);
@@ -247,13 +322,9 @@ static void dry_run(struct edit *edit)
 /* ---- applying ---- */
 
 /* Returns false if the job was refused. */
-static bool begin_change(struct edit *edit, const char *const *fields)
+static bool may_change(struct edit *edit)
 {
-	bool valid = edit_read_body(edit, fields) && config_file_is_writable(edit);
-
-	for (; valid && *fields; fields++)
-		valid = edit_requires(edit, *fields);
-	return valid && config_file_has_version(edit);
+	return config_file_is_writable(edit) && config_file_has_version(edit);
 }
 
 static void report_error(void *context, unsigned line, unsigned column, const char *message)
@@ -281,7 +352,7 @@ static void apply(struct edit *edit)
 {
 	struct slice text;
 
-	if (!begin_change(edit, (const char *const[]){"text", "version", NULL}))
+	if (!read_text_body(edit, (const char *const[]){"text", "version", "origin", NULL}) || !may_change(edit))
 		return;
 	text = posted_text(edit);
 	config_report_tell(&edit->errors, report_error, edit);
@@ -293,8 +364,8 @@ static void apply(struct edit *edit)
 
 static void restore(struct edit *edit)
 {
-	struct slice text =
-		begin_change(edit, (const char *const[]){"version", NULL}) ? history_find(edit) : SLICE_NONE;
+	const bool is_valid = edit_read_body(edit, (const char *const[]){"version", NULL}) && may_change(edit);
+	const struct slice text = is_valid ? history_find(edit) : SLICE_NONE;
 
 	if (text.data)
 		config_file_apply(edit, text);
@@ -333,12 +404,27 @@ void editor_follow_cluster(const struct editor *editor)
 	run_task(editor, NULL, shared_follow);
 }
 
+/* With the salt of earlier processes, the placeholders in somebody's draft outlast a restart. */
+static void find_salt(struct editor *editor)
+{
+	char path[sizeof(editor->data_dir) + sizeof("/config-salt")], *kept = nullptr;
+	size_t size = 0;
+
+	snprintf(path, sizeof(path), "%s/config-salt", editor->data_dir);
+	rand_system(editor->salt, sizeof(editor->salt));
+	if (settings_read_file(path, &kept, &size) == 0 && size == sizeof(editor->salt))
+		memcpy(editor->salt, kept, size);
+	else
+		private_file_replace(path, slice_of(editor->salt, sizeof(editor->salt)));
+	free(kept);
+}
+
 void editor_init(struct editor *editor, struct run_config *config, struct node *node)
 {
 	*editor = (struct editor){.config = config, .node = node};
 	snprintf(editor->data_dir, sizeof(editor->data_dir), "%s", node_settings(node)->data_dir);
 	config->source.lister->price_update = price_update_path(editor->data_dir, editor->price_update);
-	rand_system(editor->salt, sizeof(editor->salt));
+	find_salt(editor);
 	config->source.started_in = editor->data_dir;
 	config->sections = basis_of(node_settings(node))->sections;
 	run_task(editor, NULL, shared_start);

@@ -111,6 +111,9 @@ static struct slice print_entry(struct edit *edit, struct yaml_patch *patch, con
 	if (entry.data && model->listed_context_window && !change_step(copy, SLICE("context_window")))
 		entry = slice_of_string(edit_print(edit, "%.*s, context_window: %u }", (int)entry.size - 2, entry.data,
 			model->listed_context_window));
+	if (entry.data && model->by_name_only &&
+		!change_step(copy, SLICE("quality"))) /* so `auto` still passes over it */
+		entry = slice_of_string(edit_print(edit, "%.*s, quality: null }", (int)entry.size - 2, entry.data));
 	if (!entry.size || strcmp(upstream, model->id) == 0 || strcmp(upstream, model->slug) == 0 ||
 		model_index_find(snapshot->model_index, slice_of_string(upstream)) != model)
 		return entry;
@@ -142,22 +145,14 @@ bool edit_declare_model(struct edit *edit, struct yaml_patch *patch, const struc
 	return true;
 }
 
-/*
- * A wildcard's model gets a copy of the wildcard's entry, with the context_window that the provider lists. That is
- * refused with cannot_edit if `auto` would then consider a model without a quality.
- */
+/* A wildcard's model gets a copy of the wildcard's entry, with the context_window that the provider lists. */
 static bool declare_model(struct job *job, struct text *undo)
 {
 	const struct model_settings *model =
 		model_index_find(job->snapshot->model_index, slice_of_string(job->change->id));
 
-	if (!model || !model->from_wildcard)
-		return true;
-	if (model->by_name_only) {
-		job->patch.problem = " comes from a wildcard, and an entry of its own would let `auto` choose it";
-		return false;
-	}
-	return edit_declare_model(job->edit, &job->patch, job->snapshot, model, undo);
+	return !model || !model->from_wildcard ||
+	       edit_declare_model(job->edit, &job->patch, job->snapshot, model, undo);
 }
 
 /* An entry that has got other settings since then stays. */

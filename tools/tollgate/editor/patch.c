@@ -84,7 +84,6 @@ static bool take_out(const struct request_change *change)
 	return yaml_remove(change->patch, change->path);
 }
 
-/* `auto` passes over a wildcard's model whose quality is unknown. With an entry, a quality of 0 keeps it last. */
 static bool declare(const struct request_change *change)
 {
 	struct slice step = change->path, list = slice_cut(&step, ' '), id = step, name = slice_cut(&id, '=');
@@ -104,12 +103,6 @@ static bool declare(const struct request_change *change)
 		done = edit_declare_model(change->edit, change->patch, snapshot, model, &undo);
 	else
 		done = fail(change, " is no model of a wildcard");
-	if (done && model->by_name_only) {
-		const char *path = edit_print(change->edit, "models id=%s quality", model->id);
-
-		done = yaml_put(
-			change->patch, &(struct yaml_setting){slice_of_string(path), .value = SLICE("0")}, &undo);
-	}
 	snapshot_give(&snapshot);
 	return done;
 }
@@ -284,7 +277,9 @@ void config_patch(struct edit *edit)
 
 	if (!edit_read_body(edit, fields) || !config_file_is_writable(edit) || !config_file_has_version(edit))
 		return;
-	if (edit_make_changes(edit, &patch, &memory))
+	if (edit_make_changes(edit, &patch, &memory)) {
+		edit_mute_lasting_warnings(edit);
 		config_file_apply(edit, patch.text);
+	}
 	config_memory_fini(&memory);
 }

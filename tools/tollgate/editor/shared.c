@@ -309,7 +309,8 @@ static void publish(struct edit *edit, struct slice text, struct slice prices)
 	next.stamp.generation = MAX(view.generation_max, served->stamp.generation) + 1;
 	rand_system(&next.stamp.id, sizeof(next.stamp.id));
 	next.stamp.id |= 1;
-	next.api_changes = edit->publishes_file ? API_CHANGES_NONE : api_changes_with(edit, next.text);
+	next.api_changes =
+		edit->publishes_file || edit->is_from_file ? API_CHANGES_NONE : api_changes_with(edit, next.text);
 	if (edit->changes_prices && !shared_version_has_sections(served))
 		next.api_changes = SHARED_PRICES_ONLY;
 	next.published = edit->publishes_file ? hash_of(edit->file.parts.shared_plain) : served->published;
@@ -338,9 +339,9 @@ void shared_change_prices(struct edit *edit, struct slice prices)
 }
 
 /* `version` does not cover a node's own sections, so a text may be another node's, or older than the host's edit. */
-static void change_own(struct edit *edit, struct slice text, const struct config_parts *parts)
+static bool may_change_own(struct edit *edit)
 {
-	struct config_file *file = &edit->file;
+	const struct config_file *file = &edit->file;
 	struct config_parts loaded;
 
 	if (file->own_read_only) {
@@ -355,11 +356,9 @@ static void change_own(struct edit *edit, struct slice text, const struct config
 		refuse(edit, SLICE("config_changed"),
 			"The file was edited on the host. Reload, and repeat the change.");
 	} else {
-		file->text = file->host_text;
-		config_file_replace(edit, shared_version_has_sections(&edit->basis->stored.version)
-						  ? parts_join(parts->own, file->parts.shared, &edit->memory)
-						  : text);
+		return true;
 	}
+	return false;
 }
 
 /* The first version takes this node's update along, if it has one. */
@@ -372,22 +371,41 @@ static struct slice served_prices(struct edit *edit)
 	return prices;
 }
 
-void shared_apply(struct edit *edit, struct slice text)
+static bool takes_parts(struct edit *edit, struct slice text, struct config_parts *before, struct config_parts *after)
 {
-	struct config_parts before, after;
-
-	if (!edit_accepts(edit, text))
-		return;
-	if (!split(edit, edit->file.text, &before) || !split(edit, text, &after))
+	if (!split(edit, edit->file.text, before) || !split(edit, text, after))
 		reload_job_answer(edit->job, SLICE_NONE);
-	else if (slice_equal(before.own_plain, after.own_plain))
-		publish(edit, after.shared, served_prices(edit));
-	else if (slice_equal(before.shared_plain, after.shared_plain))
-		change_own(edit, text, &after);
+	else if (slice_equal(before->own_plain, after->own_plain))
+		return true;
+	else if (slice_equal(before->shared_plain, after->shared_plain))
+		return may_change_own(edit);
 	else
 		refuse(edit, SLICE("cannot_edit"),
 			"This changes both shared sections and this node's own, as another node's text would. Make the two "
 			"changes one after the other.");
+	return false;
+}
+
+bool shared_takes(struct edit *edit, struct slice text)
+{
+	return takes_parts(edit, text, &(struct config_parts){}, &(struct config_parts){});
+}
+
+void shared_apply(struct edit *edit, struct slice text)
+{
+	struct config_file *file = &edit->file;
+	struct config_parts before, after;
+
+	if (!edit_accepts(edit, text) || !takes_parts(edit, text, &before, &after))
+		return;
+	if (slice_equal(before.own_plain, after.own_plain)) {
+		publish(edit, after.shared, served_prices(edit));
+		return;
+	}
+	file->text = file->host_text;
+	config_file_replace(edit, shared_version_has_sections(&edit->basis->stored.version)
+					  ? parts_join(after.own, file->parts.shared, &edit->memory)
+					  : text);
 }
 
 /* ---- publishing this node's file ---- */
@@ -421,6 +439,16 @@ static struct slice sections_to_publish(struct edit *edit)
 	return SLICE_NONE;
 }
 
+static void warn_job(struct edit *edit, const char *line)
+{
+	reload_job_warning(edit->job, line);
+}
+
+static void fail_job(struct edit *edit, const char *line)
+{
+	reload_job_error(edit->job, line);
+}
+
 /* Whoever names the present version agrees to undo what the admin API has changed in it. */
 void shared_publish_file(struct edit *edit)
 {
@@ -430,7 +458,7 @@ void shared_publish_file(struct edit *edit)
 
 	if (!text.data || (may_undo && !config_file_has_version(edit)))
 		return;
-	if (api_changes_undone(edit, text, may_undo ? reload_job_warning : reload_job_error) && !may_undo) {
+	if (api_changes_undone(edit, text, may_undo ? warn_job : fail_job) && !may_undo) {
 		reload_job_error(edit->job,
 			"To keep these changes, copy them into the file from the dashboard's page Configuration. To undo them, "
 			"add --yes, or send the `version` of GET /admin/config.");
@@ -449,7 +477,7 @@ void shared_rehearse_file(struct edit *edit)
 
 	if (!text.data)
 		return;
-	api_changes_undone(edit, text, reload_job_warning);
+	api_changes_undone(edit, text, warn_job);
 	config->source.shared_draft = &none;
 	run_config_dry_run(config, edit->editor->node, edit->job);
 	config->source.shared_draft = NULL;

@@ -171,7 +171,7 @@ Operations:
     GET /admin/audit:
       id: listAudit
       summary: List the audit log, newest first
-      query: [Paging, OfNode, { action?: string, object?: string, workspace?: string, actor?: string -- An id or a kind or a part of a name., since?: string, until?: string, format?: =json | =csv }]
+      query: [Paging, OfNode, { action?: string -- Such as key.rotate or either half of it., object?: string, workspace?: string, actor?: string -- An id or a kind or a part of a name., since?: string, until?: string, format?: =json | =csv }]
       answer: { object: =list, data: [AuditRecord], $with: [Page, Gathered] }
       media: [text/csv]
     GET /admin/retention: { id: getRetention, summary: Show the time by which this node erases, answer: RetentionClock }
@@ -251,12 +251,20 @@ Configuration:
             path: [string]
             value?: any
       answer: Reloaded
-    PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, query: Forced, body: { text: string, $with: BasedOn }, answer: Reloaded }
+    PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, query: Forced, body: { $with: [ConfigText, BasedOn] }, answer: Reloaded }
     POST /admin/config/check:
       id: checkConfig
       summary: Check a text and compare it with the file
-      body: { text: string }
-      answer: { ok: boolean, errors: [Complaint], warnings: [Complaint], changes: [Change], effects: [Effect], diff: string }
+      query: Forced
+      body: ConfigText
+      answer:
+        ok: boolean
+        errors: [Complaint]
+        warnings: [Complaint]
+        changes: [Change]
+        effects: [Effect]
+        undoes: [string -- With `origin`. A change through the API since the last such text that this one undoes.]
+        diff: string
     POST /admin/config/test:
       id: testProvider
       summary: Ask a provider for its models, as it would be after some changes
@@ -295,6 +303,9 @@ Configuration:
   schemas:
     Forced: { force?: boolean -- Removes a provider or a model or a team that is in use. }
     Writable: { writable: boolean, reason: string | null -- Why it cannot be edited. }
+    ConfigText:
+      text: string
+      origin?: =file -- The text is kept elsewhere, as in git. Its check fails wherever saving it would.
     BasedOn: { version: string -- The file's current version. }
     Complaint: { line: integer -- 0 for the whole file., column: integer, message: string }
     Change: { path: string, change: =added | =changed | =removed }

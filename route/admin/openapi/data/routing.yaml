@@ -39,6 +39,7 @@ Routing:
             max_output_tokens: integer | null
             quality: number
             quality_known: boolean -- False where `quality` is only the default.
+            by_name_only: boolean -- `auto` passes over it, since its quality is unknown.
             capabilities: [string]
             hosted: boolean
     GET /admin/models/keys:
@@ -118,6 +119,7 @@ Routing:
       last_error: DeploymentError | null
       failing_since: time | null -- The first error since the last success.
       failing: boolean -- Its errors last, whether or not a breaker has opened.
+      trouble: =rejected | =no_credential | =down | =was_down | =failing | null -- It was down if no call has tested it for five minutes.
       recent: { attempts: integer, failed: integer, served_elsewhere: integer -- Requests that another deployment served because this one failed or was down. }
       token: DeploymentToken | null -- Null for a credential with a fixed key.
     DeploymentError:

@@ -89,6 +89,23 @@ Tenants:
             refused: =revoked | =disabled | =expired | =orphaned | =user_disabled | =budget | null -- Why all its calls are. Its team or workspace is gone if it is orphaned.
             budget: BindingBudget | null
 
+    GET /admin/refusals:
+      id: listRefusals
+      summary: List whom a budget has refused within a day, and would refuse again
+      query: [{ workspace?: string, team?: string, key?: string, user?: string -- Only their own budgets. }, OfNode]
+      answer:
+        $with: Gathered
+        data:
+          - key_id: string -- Each node has a row for each key and budget, until that budget admits a call of the key, or the node restarts.
+            scope: =key | =team | =workspace | =endpoint | =tag | =user | =balance
+            id: string -- Of the budget's owner.
+            match: string | null
+            window: =daily | =weekly | =monthly | =per_request | null
+            needed_usd: number -- The most that the last refused request could have cost.
+            first_at: time
+            last_at: time
+            request_id: string -- Of the last refused request.
+
     GET /admin/names:
       id: getNames
       summary: Find the names of keys, connections and admin tokens

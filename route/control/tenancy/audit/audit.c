@@ -242,17 +242,29 @@ static bool is_of_wanted_person(const struct audit_page *page)
 	       person_is_same(ids, page->object, chat_member_text(json, 0, SLICE("object")));
 }
 
-/* People know a key, a token or a connection by its name. */
+/* People know a key, a token or a connection by its name, and a team or a workspace by its display name. */
 static bool is_of_wanted_object(const struct audit_page *page)
 {
+	const struct slice members[] = {SLICE("name"), SLICE("display_name")};
 	const struct json_parser *json = page->tenancy->json;
+	const json_ref sides[] = {json_member(json, 0, SLICE("before")), json_member(json, 0, SLICE("after"))};
 
-	return is_wanted(page, page->object, SLICE("object")) || (page->object.size && is_of_wanted_person(page)) ||
-	       (page->object.size &&
-		       (slice_equal(page->object,
-				chat_member_text(json, json_member(json, 0, SLICE("before")), SLICE("name"))) ||
-			       slice_equal(page->object,
-				       chat_member_text(json, json_member(json, 0, SLICE("after")), SLICE("name")))));
+	if (is_wanted(page, page->object, SLICE("object")))
+		return true;
+	for (size_t i = 0; page->object.size && i < countof(sides) * countof(members); i++)
+		if (slice_equal(page->object, chat_member_text(json, sides[i % 2], members[i / 2])))
+			return true;
+	return page->object.size && is_of_wanted_person(page);
+}
+
+/* Either half of "key.rotate" finds it too. */
+static bool is_wanted_action(const struct audit_page *page)
+{
+	struct slice verb = chat_member_text(page->tenancy->json, 0, SLICE("action"));
+	const struct slice kind = slice_cut(&verb, '.');
+
+	return is_wanted(page, page->action, SLICE("action")) || slice_equal(page->action, kind) ||
+	       slice_equal(page->action, verb);
 }
 
 /* Releases up to 0.6.0 named a payment's workspace only as its object. */
@@ -368,7 +380,7 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	if (!may_be_wanted(page, row))
 		return true;
 	parsed = parse_row(page->tenancy->json, row, &copy);
-	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted(page, page->action, SLICE("action")) &&
+	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted_action(page) &&
 		is_of_wanted_object(page) && is_by_wanted_actor(page) && is_in_wanted_time(page) &&
 		is_in_wanted_workspace(page)) {
 		parsed = show_row(page, &copy);

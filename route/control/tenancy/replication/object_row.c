@@ -5,6 +5,7 @@
  *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
  *   m ungranted_weight                    as a setting
  *   k       the hashes of its secrets     the number of rotations, then the time
+ *   m rotation_sha256                     as k
  *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
  *   e       the row's member `exact`      as a setting
  *   c       the sealed secrets            the time in ns; it has no value
@@ -320,6 +321,7 @@ static void edit_exact(struct edit *edit, json_ref before, json_ref after)
 static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 {
 	const struct slice names[] = {SLICE("secret_sha256"), SLICE("previous_sha256"), SLICE("secret_prefix")};
+	const struct slice request = SLICE("rotation_sha256");
 	const struct json_parser *json = edit->copy.json;
 	struct object_field *until = add_field(edit, 'm', SLICE("previous_until_ns")), *hashes;
 	struct text *out = &edit->copy.out;
@@ -340,6 +342,12 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 		text_add(out, chat_member_json(json, after, names[i]));
 	}
 	hashes->value = slice_after(text_slice(out), start);
+	if (member(json, after, request) != JSON_NONE) {
+		struct object_field *field = add_field(edit, 'm', request);
+
+		field->value = chat_member_json(json, after, request);
+		field->stamp = hashes->stamp;
+	}
 }
 
 /* Adds the field `ungranted_weight` to the edit if it has changed. A row leaves out a weight of 0. */

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useId, useState } from "preact/hooks";
 import { download } from "../lib/api";
 import type { Field } from "../lib/fields";
-import { useTask } from "../lib/hooks";
+import { useGet, useTask } from "../lib/hooks";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { remove, update } from "../lib/writes";
@@ -136,13 +136,18 @@ export const ExportCsv = ({ path, name }: { path: string; name: string }) => (
 /** A section of the configuration that the admin API can patch. */
 export function Settings({ path, fields, object }: { path: string; fields: Field[]; object: object }) {
   const allowed = may(`PATCH ${path}`);
+  const status = useGet<{ settings_from?: Record<string, string[] | undefined> }>(allowed ? "/admin/status" : null);
+  const { file = [], setup = [], cluster = [] } = status.data?.settings_from ?? {};
+  const written = [...file, ...setup, ...cluster];
+  const isLocked = (field: Field) => written.includes(`${path.replace("/admin/", "")}.${field.path}`);
   return (
     <Card
       title="Settings"
       about={allowed ? "Settings from the configuration file are locked here." : "Your role may not change these."}
     >
+      <div aria-busy={status.loading} hidden />
       <Form
-        fields={fields}
+        fields={fields.map((field) => ({ ...field, locked: isLocked(field) }))}
         object={object}
         submit="Save"
         readOnly={!allowed}

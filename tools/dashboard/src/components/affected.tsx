@@ -1,6 +1,7 @@
 // Who would notice, for the dialog of an action that cannot be undone.
 import { DAY_MS, counted, day } from "../lib/format";
 import { useGet } from "../lib/hooks";
+import type { Model } from "../lib/objects";
 import { type Query, withQuery } from "../lib/router";
 import { groupOf, useGroups } from "./groups";
 import { Loaded } from "./layout";
@@ -41,5 +42,18 @@ export function Affected({ filter, by, then }: { filter: Query; by: string; then
         </div>
       )}
     </Loaded>
+  );
+}
+
+/** The other models that fall back to one that is deleted. */
+export function LostFallback({ models, gone }: { models: Model[]; gone: string[] }) {
+  const names = new Set(models.flatMap(({ id, aliases }) => (gone.includes(id) ? [id, ...aliases] : [])));
+  const users = models.filter(({ id, fallback }) => !gone.includes(id) && fallback.some((name) => names.has(name)));
+  if (!users.length) return null;
+  return (
+    <div>
+      These lose a fallback, and fail while their own deployments are down or paused:
+      <Items of={users.map(({ id }) => id)} />
+    </div>
   );
 }

@@ -5,6 +5,7 @@ import { HOUR_MS, count, duration, iso } from "../lib/format";
 import type { List } from "../lib/hooks";
 import { withQuery } from "../lib/router";
 import { clientKey, clientOrigin, may, me } from "../lib/session";
+import { zonedMinute } from "../lib/zone";
 import { Action } from "./actions";
 import { Input } from "./form";
 import { Facts, Failure, Notice } from "./layout";
@@ -34,7 +35,8 @@ export function ClientKey({ workspace }: { workspace?: string }) {
     );
 
   async function create() {
-    const key = { name: "playground", ...(await homeOfKey(workspace)), expires_at: iso(Date.now() + HOUR_MS) };
+    const [name, expires_at] = [`playground ${zonedMinute(Date.now())}`, iso(Date.now() + HOUR_MS)];
+    const key = { name, ...(await homeOfKey(workspace)), expires_at };
     clientKey.value = (
       await change<{ secret: string }>("Created a key for one hour", "POST", "/admin/keys", key)
     ).secret;
@@ -65,6 +67,7 @@ export function AnswerView({ answer }: { answer: Answer }) {
         <Facts
           of={{
             "Served by": answer.model,
+            "From the cache": !["miss", "bypass"].includes(answer.cache ?? "miss") && `Yes, ${answer.cache}`,
             Cost: <Money of={summary.cost_usd} />,
             Tokens:
               summary.usage &&

@@ -295,18 +295,27 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
     field.placeholder === "*" && !(field.path in edits) && getPath(object, field.path)
       ? { ...field, placeholder: "None" }
       : field;
+  const input = (field: Field) => (
+    <Input
+      key={field.path}
+      field={shown(field)}
+      text={fieldText(field, object, edits)}
+      invalid={blames(error, field.path)}
+      onText={(text) => onEdits(withText(edits, field, text, fieldText(field, object, edits)))}
+    />
+  );
   const inputs = (some: Field[], heading?: string) => (
     <fieldset key={heading} class={heading ? "fields section" : "fields"} disabled={disabled}>
       {heading && <legend>{heading}</legend>}
-      {some.map((field) => (
-        <Input
-          key={field.path}
-          field={shown(field)}
-          text={fieldText(field, object, edits)}
-          invalid={blames(error, field.path)}
-          onText={(text) => onEdits(withText(edits, field, text, fieldText(field, object, edits)))}
-        />
-      ))}
+      {some.map((field) =>
+        field.locked ? (
+          <fieldset key={field.path} class="locked" disabled>
+            {input({ ...field, hint: "The configuration file sets this." })}
+          </fieldset>
+        ) : (
+          input(field)
+        ),
+      )}
     </fieldset>
   );
   const unfolded = fields.filter(({ group }) => !group);

@@ -172,12 +172,12 @@ export function KeysTable({ list, tenants, form, refusals, empty }: TableProps) 
   const { edit, rotate, toggle, revoke } = keyActions(form);
   const standings = useStandings(list.rows);
   // A person's budget refuses all calls of a key that they own.
-  const refused = new Map(refusals.all.flatMap((each) => (!each.person || each.key.user ? [[each.key.id, each]] : [])));
-  const refusalOf = ({ id }: Key) => refused.get(id);
+  const refused = Map.groupBy(refusals.all, (each) => (!each.person || each.key.user) && each.key_id);
+  const refusalOf = ({ id }: Key) => refused.get(id)?.[0];
   const budgetOf = (key: Key) => (refusalOf(key) ? refusalOf(key)?.budget : standings.of(key)?.budget);
   function used(key: Key) {
     const budget = key.status === "revoked" ? undefined : budgetOf(key);
-    const needed = refusalOf(key)?.needed;
+    const needed = refusalOf(key)?.needed_usd;
     const call = needed !== undefined && (
       <div>
         The call needed <Money of={needed} />

@@ -1,10 +1,10 @@
-// When a key was last used, and since when it is refused. Each takes a query, so a row asks only once it is in sight.
+// Since when a key is refused, and when it was last used. That takes a query, so a row asks only once it is in sight.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { revision } from "../lib/api";
 import { NONE } from "../lib/format";
-import { useList, useLoaded } from "../lib/hooks";
+import { useList } from "../lib/hooks";
 import type { Receipt } from "../lib/objects";
-import { type Refusal, firstRefusalMs } from "../lib/refusals";
+import type { Refusal } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { shortTime } from "../lib/zone";
 import { ReceiptLink } from "./values";
@@ -26,17 +26,9 @@ function useSeen<T extends Element>() {
   return { ref, seen: told?.at === at ? told.seen : undefined };
 }
 
-export function RefusedSince({ of }: { of: Refusal }) {
-  const { ref, seen } = useSeen<HTMLSpanElement>();
-  const path = seen ? withQuery("since", of.caller) : null;
-  const { data, error, loading } = useLoaded(path, (_, signal) => firstRefusalMs(of, signal));
-  return (
-    <span ref={ref} aria-busy={loading || seen === undefined} title={error?.message}>
-      {of.person ? "Refused" : "Refusing"}
-      {data !== undefined && ` since ${shortTime(data)}`}
-    </span>
-  );
-}
+export const RefusedSince = ({ of }: { of: Refusal }) => (
+  <>{`${of.person ? "Refused" : "Refusing"} since ${shortTime(of.first_at)}`}</>
+);
 
 export function LastUse({ id }: { id: string }) {
   const { ref, seen } = useSeen<HTMLDivElement>();

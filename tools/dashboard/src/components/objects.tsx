@@ -97,21 +97,31 @@ export function Missing({ kind, from }: { kind: string; from: Resource<unknown> 
   );
 }
 
+const MODEL_BUDGETS_SHOWN = 3;
+
+const amountBadges = (budget: object, models = "") =>
+  Object.entries(budget)
+    .filter(([, amount]) => typeof amount === "bigint")
+    .map(([name, amount]) => (
+      <Badge>
+        <Money of={amount as bigint} /> {words(name.replace("_usd", ""))}
+        {models}
+      </Badge>
+    ));
+
 export const boundsColumn: Column<Bounded> = {
   title: "Budget and limits",
   cell({ budget, limits }) {
-    const amounts = Object.entries(budget).filter(([, amount]) => typeof amount === "bigint");
+    const amounts = amountBadges(budget);
     const rates = Object.entries(limits).filter(([, limit]) => typeof limit === "number" && limit > 0);
-    const models = (getPath(budget, "models") ?? []) as object[];
+    const models = (getPath(budget, "models") ?? []) as { match: string }[];
+    const more = models.length - MODEL_BUDGETS_SHOWN;
     if (!amounts.length && !rates.length && !models.length) return null;
     return (
       <div class="badges">
-        {amounts.map(([name, amount]) => (
-          <Badge>
-            <Money of={amount} /> {words(name.replace("_usd", ""))}
-          </Badge>
-        ))}
-        {models.length > 0 && <Badge>{counted(models.length, "model budget")}</Badge>}
+        {amounts}
+        {models.slice(0, MODEL_BUDGETS_SHOWN).map((each) => amountBadges(each, ` for ${each.match}`))}
+        {more > 0 && <Badge>{counted(more, "more model budget")}</Badge>}
         {rates.map(([name, limit]) => (
           <Badge>
             {compact(limit)} {name}

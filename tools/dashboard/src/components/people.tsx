@@ -19,7 +19,7 @@ import type { Refusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 import { useStandings } from "../lib/standing";
-import { type Tenants, keyUrl } from "../lib/tenants";
+import { type Tenants, boundTo, keyUrl } from "../lib/tenants";
 import { zoned, zonedMinute } from "../lib/zone";
 import { Items } from "./affected";
 import { LeftOf, Used } from "./budgets";
@@ -62,7 +62,9 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
   const spent = (person: Person) => sums.get(idOf(person)) ?? (spend.data && !spend.data.has_more ? 0n : null);
   const refused = new Map(refusals.people.map((each) => [idOf(each.person), each]));
   const isRefused = (person: Person) => refused.has(idOf(person));
-  const data = [...people.values()].sort((a, b) => Number(isRefused(b)) - Number(isRefused(a)));
+  const data = [...people.values()].sort(
+    (a, b) => Number(isRefused(b)) - Number(isRefused(a)) || shareUsed(tightest(b)) - shareUsed(tightest(a)),
+  );
 
   function name(person: Person) {
     const place = [
@@ -75,9 +77,9 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
 
   function budget(person: Person) {
     const row = tightest(person);
-    return (
-      row && <Named name={[<Money of={row.limit_usd} />, ` ${row.window}`]} detail={sourceOf(person, row, tenants)} />
-    );
+    if (!row) return null;
+    const amount = [<Money of={row.limit_usd} />, ` ${row.window}`, row.match && ` for ${row.match}`];
+    return <Named name={amount} detail={sourceOf(person, row, tenants)} />;
   }
 
   function used(person: Person) {
@@ -87,7 +89,9 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
 
   function status(person: Person) {
     const refusal = refused.get(idOf(person));
-    if (person.status === "disabled") return <State of="disabled" />;
+    const isOnlyInTeam = !subject.team && !person.disabled && !person.blocked_by_scim && boundTo() !== "team";
+    if (person.status === "disabled")
+      return isOnlyInTeam ? <Badge tone="warn">disabled in a team</Badge> : <State of="disabled" />;
     return (
       refusal && (
         <Badge tone="bad">
@@ -105,7 +109,7 @@ export function PeopleTable({ subject, tenants, refusals, search = "", typing }:
         <RaisePerson
           person={refusal?.person ?? person}
           limit={limit}
-          needed={refusal?.needed}
+          needed={refusal?.needed_usd}
           refuses={!!refusal}
           primary={!!refusal}
         />

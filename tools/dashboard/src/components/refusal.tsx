@@ -20,18 +20,18 @@ export const REFUSED_SHOWN = 8;
 
 export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) =>
   of.person ? (
-    <RaisePerson person={of.person} limit={of} needed={of.needed} refuses primary={primary} />
+    <RaisePerson person={of.person} limit={of} needed={of.needed_usd} refuses primary={primary} />
   ) : (
-    <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} refuses primary={primary} />
+    <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed_usd} refuses primary={primary} />
   );
 
 /** A sentence that names the budget, and tells why the request does not fit it. */
 export function Reason({ of }: { of: Refusal }) {
-  const { budget, needed, window } = of;
+  const { budget, needed_usd: needed, window } = of;
   if (budget && !left(budget)) return <>{refuserOf(of)} is spent.</>;
   // Rounded to cents, the two amounts may look the same.
-  const isClose = budget && needed !== undefined && shortUsd(left(budget)) === shortUsd(needed);
-  const amount = (nusd?: Nusd) => (isClose ? exactUsd(nusd ?? 0n) : <Money of={nusd} />);
+  const isClose = budget && shortUsd(left(budget)) === shortUsd(needed);
+  const amount = (nusd: Nusd) => (isClose ? exactUsd(nusd) : <Money of={nusd} />);
   return (
     <>
       {refuserOf(of)}{" "}
@@ -78,7 +78,7 @@ export function RefusalBanner({ of }: { of: Refusal }) {
       action={!(of.person && cannotRaisePerson(of.person, of)) && <RaiseRefuser of={of} primary />}
     >
       <Reason of={of} /> {of.person ? cannotRaisePerson(of.person, of) : cannotRaise(of.scope, of.owner)}{" "}
-      <ReceiptLink id={of.receipt.request_id}>See that request</ReceiptLink>
+      <ReceiptLink id={of.request_id}>See that request</ReceiptLink>
     </Banner>
   );
 }

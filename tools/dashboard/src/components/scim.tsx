@@ -73,8 +73,9 @@ export function UnmatchedPeople() {
         .filter(({ unmatched_people }) => unmatched_people)
         .map(({ issuer, unmatched_people, unmatched_examples }) => (
           <Notice key={issuer} tone="warn">
-            SCIM cannot offboard {unmatched_people} of those who signed in at {issuer}, such as {unmatched_examples[0]},
-            because no user matches them. Check the attribute, and whom the issuer sends.
+            SCIM cannot offboard {unmatched_people} of those who have a personal key from {issuer}, or signed in there
+            since this node started, such as {unmatched_examples[0]}, because no user matches them. Check the attribute,
+            and whom the issuer sends.
           </Notice>
         ))}
     </>

@@ -64,18 +64,18 @@ interface Options {
   signal?: AbortSignal;
 }
 
-async function refusal(response: Response): Promise<ApiError> {
+/** A form has no lines, and the first error of its change mostly causes the others. */
+const withoutLines = (message: string) => /^.*?:\d+:\d+: (.*)/m.exec(message)?.[1] ?? message;
+
+async function refusal(response: Response, isOfForm: boolean): Promise<ApiError> {
   // A proxy's error page is no JSON.
   const body: unknown = await response.json().catch(() => null);
   const error = getPath(body, "error") as { code?: string; message?: string; param?: string } | undefined;
   // The gateway's own message is about an HTTP header.
   if (error?.code === "invalid_api_key") return new ApiError("The gateway does not accept this key here.", 401);
-  return new ApiError(
-    error?.message ?? `The answer has the status ${response.status}.`,
-    response.status,
-    error?.param,
-    error?.code,
-  );
+  const message = error?.message ?? `The answer has the status ${response.status}.`;
+  const isLocated = isOfForm && error?.code === "invalid_configuration";
+  return new ApiError(isLocated ? withoutLines(message) : message, response.status, error?.param, error?.code);
 }
 
 export async function send(method: string, path: string, { body, key, headers, signal }: Options = {}) {
@@ -92,7 +92,7 @@ export async function send(method: string, path: string, { body, key, headers, s
     throw new ApiError("The gateway does not answer.");
   });
   if (response.ok) return response;
-  const error = await refusal(response);
+  const error = await refusal(response, getPath(body, "changes") !== undefined);
   if (error.status === 401 && key === undefined && bearer === secret.peek()) signOut(error.message);
   throw error;
 }
@@ -136,11 +136,11 @@ function report(done: string, answer: Caveats) {
   for (const line of warnings) warn(line.replace(/^.*?: warning: /, ""));
 }
 
-/** The Idempotency-Key of each creation whose response was lost, so that a second press makes nothing more. */
+/** The Idempotency-Key of each creation or rotation whose response was lost, so that a second press makes nothing more. */
 const unanswered = new Map<string, string>();
 
 async function write<T>(method: string, path: string, { body, headers }: Options) {
-  const request = method === "POST" && /^\/admin\/\w+$/.test(path) ? path + printJson(body ?? null) : "";
+  const request = method === "POST" && /^\/admin\/\w+$|\/rotate$/.test(path) ? path + printJson(body ?? null) : "";
   const once = unanswered.get(request) ?? crypto.getRandomValues(new Uint32Array(4)).join("-");
   unanswered.delete(request);
   changesInFlight.value++;
@@ -155,20 +155,28 @@ async function write<T>(method: string, path: string, { body, headers }: Options
   }
 }
 
-/** Who uses what a change removes, if `force` overrides them. A workspace's `force` means something else. */
-function usersIn({ code, message }: ApiError) {
+/** A refusal that `force` overrides, in the page's words. */
+function objectionIn({ status, code, message }: ApiError, path: string): Objection | undefined {
   const [, list] = /in use: (.*)(?: \(change those|\. Revoke, remove).*force=true/s.exec(message) ?? [];
-  return code === "in_use" ? list?.split("; ") : undefined;
+  if (code === "in_use" && list) {
+    const stops = path.startsWith("/admin/teams/") ? " The team's keys would stop working." : "";
+    const text = `This removes what is still in use, so calls that need it would fail.${stops}`;
+    return { title: "It is in use", text, items: list.split("; "), overrule: "Remove anyway" };
+  }
+  if (status !== 409 || !message.includes("?force=true")) return undefined;
+  return {
+    title: "Are you sure?",
+    text: message.replace("Add ?force=true", "Go on").replace("add ?force=true", "go on"),
+    overrule: "Go on",
+  };
 }
 
 /** Changes something, and says `done`. */
 export async function change<T>(done: string, method: string, path: string, body?: unknown, headers = {}): Promise<T> {
   const answer = await write<T & Caveats>(method, path, { body, headers }).catch(async (error: ApiError) => {
-    const items = usersIn(error);
-    if (!items) throw error;
-    const stops = path.startsWith("/admin/teams/") ? " The team's keys would stop working." : "";
-    const text = `This removes what is still in use, so calls that need it would fail.${stops}`;
-    await objectTo({ title: "It is in use", text, items, overrule: "Remove anyway" });
+    const asked = objectionIn(error, path);
+    if (!asked) throw error;
+    await objectTo(asked);
     return write<T & Caveats>(method, withQuery(path, { force: "true" }), { body, headers });
   });
   report(done, answer);

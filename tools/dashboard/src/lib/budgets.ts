@@ -1,6 +1,6 @@
 // The rows of /admin/budgets, and what follows from them.
 import { runsOutMs } from "./forecast";
-import { DAY_MS, day, iso } from "./format";
+import { day } from "./format";
 import { useList } from "./hooks";
 import { getPath, withPath } from "./json";
 import type { Nusd } from "./money";
@@ -80,19 +80,6 @@ export function endOf({ resets_at, time_zone }: Window) {
   return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
 }
 
-/** When the window that holds a time began. Weeks begin on Monday. */
-export function windowStart(window: string, zone: string, nowMs: number) {
-  const timeZone = knownZone(zone);
-  const clockAt = (ms: number) => Date.parse(`${new Date(ms).toLocaleString("sv", { timeZone }).replace(" ", "T")}Z`);
-  // The zone's offset may differ between the first guess and the time itself.
-  const timeOf = (clockMs: number) => iso([0, 1].reduce((ms) => ms + clockMs - clockAt(ms), clockMs));
-  const today = new Date(day(clockAt(nowMs)));
-  const mondayMs = +today - ((today.getUTCDay() + 6) % 7) * DAY_MS;
-  const monthMs = Date.UTC(today.getUTCFullYear(), today.getUTCMonth());
-  const startMs = { daily: +today, weekly: mondayMs, monthly: monthMs }[window] ?? 0;
-  return timeOf(startMs);
-}
-
 export interface Spender {
   workspace: string;
   team?: string | null;
@@ -111,7 +98,7 @@ export function covering(budgets: Budget[], { workspace, team, key, tags }: Spen
 /** Names one limit in the settings of a key, a team or a workspace. `id` matters only for a tag. */
 export type Limit = Pick<Budget, "scope" | "id" | "match" | "window">;
 
-/** The limit's amount and time zone, and the merge patch that changes it, which replaces a list as a whole. */
+/** The limit's amount, and the merge patch that changes it, which replaces a list as a whole. */
 export function locate(owner: object, { scope, id, match, window }: Limit) {
   const tag = { list: "tag_budgets", name: "tag", value: id };
   const steps = [
@@ -128,9 +115,5 @@ export function locate(owner: object, { scope, id, match, window }: Limit) {
     const changed = (item: object) => (item === enter(at, step) ? patch(amount, item, depth + 1) : item);
     return withPath(base, step.list, items(at, step.list).map(changed));
   }
-  return {
-    amount: getPath(steps.reduce<unknown>(enter, owner), last) as Nusd | null | undefined,
-    timeZone: (getPath(scope === "tag" ? enter(owner, tag) : owner, "budget.time_zone") as string | null) ?? "UTC",
-    patch,
-  };
+  return { amount: getPath(steps.reduce<unknown>(enter, owner), last) as Nusd | null | undefined, patch };
 }

@@ -43,6 +43,7 @@ export interface Answer {
   done: boolean;
   model?: string | null;
   session?: string | null;
+  cache?: string | null;
   firstTokenMs?: number;
   summary?: Summary;
   error?: Error;
@@ -89,6 +90,7 @@ export function useChat() {
     try {
       const response = await send("POST", path, { body, headers, signal, key: clientKey.value });
       answer.model = response.headers.get("x-gateway-decision");
+      answer.cache = response.headers.get("x-gateway-cache")?.toLowerCase();
       answer.session = response.headers.get("x-session-id");
       if (response.headers.get("content-type")?.startsWith("text/event-stream")) {
         for await (const events of readEvents(response)) {

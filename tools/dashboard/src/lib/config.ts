@@ -144,14 +144,6 @@ export function dropFallbacks(entries: ModelEntry[], gone: Model[]): Change[] {
   );
 }
 
-/** The other models that fall back to one of these. */
-export function fallbackUsers(models: Model[], ids: string[]) {
-  const names = new Set(models.flatMap(({ id, aliases }) => (ids.includes(id) ? [id, ...aliases] : [])));
-  return models.flatMap(({ id, fallback }) =>
-    !ids.includes(id) && fallback.some((name) => names.has(name)) ? id : [],
-  );
-}
-
 const providersOf = (entry: ModelEntry) => entry.deployments?.map((each) => each.provider) ?? [entry.provider];
 
 /** A provider goes with its deployments, and with the models that have no other. */

@@ -16,6 +16,7 @@ export interface Field {
   hint?: string;
   placeholder?: string;
   required?: boolean;
+  locked?: boolean; // the configuration file sets it
   wide?: boolean;
   section?: string; // the fields of a section stand under this heading
   group?: string; // the fields of a group are folded under this title

@@ -46,6 +46,7 @@ export interface Model {
   max_output_tokens: number | null;
   quality: number;
   quality_known: boolean;
+  by_name_only: boolean;
   capabilities: string[];
 }
 
@@ -71,7 +72,7 @@ export interface Deployment {
   } | null;
   listed_or_used: boolean;
   failing_since: string | null;
-  failing: boolean;
+  trouble: "rejected" | "no_credential" | "down" | "was_down" | "failing" | null;
   recent: { attempts: number; failed: number; served_elsewhere: number };
   token?: { error: string | null } | null;
   ewma_ms: { unary: number | null; first_token: number | null };
@@ -249,8 +250,8 @@ export const chatModelIds = (models: { id: string; capabilities?: string[] }[]) 
   models.filter(({ capabilities }) => !capabilities?.length || capabilities.includes("chat")).map(({ id }) => id);
 export function useChatModels() {
   const { rows } = useList<Model>("/admin/models");
-  // Forms start with the first, and `auto` passes over a wildcard's model whose quality is unknown.
-  const serves = !rows.length || rows.some((model) => model.quality_known || !model.from_wildcard);
+  // Forms start with the first.
+  const serves = !rows.length || rows.some((model) => !model.by_name_only);
   return serves ? ["auto", ...chatModelIds(rows)] : [...chatModelIds(rows), "auto"];
 }
 

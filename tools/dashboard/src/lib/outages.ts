@@ -5,9 +5,7 @@ import type { Deployment } from "./objects";
 export const providerOf = ({ deployment }: Deployment) => deployment.split("/")[0] ?? "";
 export const credentialOf = ({ deployment }: Deployment) => deployment.split("/")[1] ?? "";
 
-/** A breaker that lets a probe pass has not closed yet. */
-export const isOut = ({ disabled, rejected, breaker, state }: Deployment) =>
-  !disabled && (rejected || breaker !== "closed" || state === "no_credential");
+export const isOut = ({ trouble }: Deployment) => !!trouble && trouble !== "failing";
 
 const KINDS: Record<string, string> = {
   connect: "connection failed",

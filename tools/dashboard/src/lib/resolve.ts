@@ -81,7 +81,7 @@ const KINDS: Record<string, Kind | undefined> = {
     noun: ["person, key, run or external id", "people or keys"],
     clears: { user: "", key: "", run: "", external_id: "" },
   },
-  user: { searches: [people] },
+  user: { searches: [people], lookups: [recorded("user", "/admin/receipts")], noun: ["person", "people"] },
   team: { lookups: [listed("team", "/admin/teams", ALL)] },
   workspace: { lookups: [listed("workspace", "/admin/workspaces", ALL)] },
   object: {

@@ -121,7 +121,7 @@ function RefusedKeys({ rows }: { rows: Refusal[] }) {
         label="Refused keys"
         rows={rows}
         step={REFUSED_SHOWN}
-        rowKey={({ key }) => key.id}
+        rowKey={({ request_id }) => request_id}
         columns={[
           { title: "Key", cell: ({ key }) => <a href={keyUrl(key.id)}>{key.name}</a> },
           {

@@ -203,6 +203,11 @@ export function Wizard({
           Back
         </button>
         {!(isLast && readOnly) && <button class="primary">{isLast ? "Save endpoint" : "Next"}</button>}
+        {!isLast && !readOnly && (
+          <button type="button" onClick={save}>
+            Save endpoint
+          </button>
+        )}
       </div>
     </form>
   );

@@ -1,5 +1,6 @@
 // Adding and changing models, their deployments and their fallbacks.
 import { FormOpener, Opener } from "../components/actions";
+import { LostFallback } from "../components/affected";
 import { Fields, FormFoot, editing } from "../components/form";
 import { Loaded } from "../components/layout";
 import { ApiError } from "../lib/api";
@@ -191,7 +192,10 @@ export function ModelActions(props: Props & { model: Model }) {
       </Opener>
       {entry && (
         <FormOpener label="Delete" title={`Delete ${id}?`} submit="Delete" danger onSubmit={remove}>
-          It is no other model's fallback any more. If a wildcard covers it, it stays, with the wildcard's settings.
+          <div class="stack">
+            <p>If a wildcard covers it, it stays, with the wildcard's settings.</p>
+            <LostFallback models={props.models} gone={[id]} />
+          </div>
         </FormOpener>
       )}
     </>

@@ -7,7 +7,7 @@ import { counted } from "../lib/format";
 import { type List, type Resource, useGet } from "../lib/hooks";
 import { nameOf } from "../lib/names";
 import type { Deployment } from "../lib/objects";
-import { credentialOf, failureText, healthOf, isOut, providerOf, recentText } from "../lib/outages";
+import { credentialOf, failureText, healthOf, providerOf, recentText } from "../lib/outages";
 import { pageUrl } from "../lib/router";
 import { may } from "../lib/session";
 import { shortTime } from "../lib/zone";
@@ -25,11 +25,15 @@ export function useDeployments(): Deployments {
 
 /** What is wrong, as a sentence. The deployments with the same one are one outage. */
 function subjectOf(each: Deployment) {
-  if (!isOut(each)) return `${providerOf(each)} is failing`;
-  const credential = `The credential ${nameOf(credentialOf(each))} of ${providerOf(each)}`;
-  if (each.rejected) return `${credential} is rejected`;
-  if (each.state === "no_credential") return `${credential} is unavailable`;
-  return `${providerOf(each)} ${each.breaker === "open" || each.recent.failed ? "is down" : "was down at its last call"}`;
+  const provider = providerOf(each);
+  const credential = `The credential ${nameOf(credentialOf(each))} of ${provider}`;
+  return {
+    rejected: `${credential} is rejected`,
+    no_credential: `${credential} is unavailable`,
+    down: `${provider} is down`,
+    was_down: `${provider} was down at its last call`,
+    failing: `${provider} is failing`,
+  }[each.trouble ?? "failing"];
 }
 
 function Outage({ subject, rows }: { subject: string; rows: Deployment[] }) {
@@ -61,7 +65,7 @@ function Pause({ name }: { name: string }) {
 }
 
 export function Outages({ from }: { from: Deployments }) {
-  const out = from.data?.data.filter((each) => isOut(each) || each.failing) ?? [];
+  const out = from.data?.data.filter((each) => each.trouble) ?? [];
   const paused = from.data?.data.filter((each) => each.provider_disabled) ?? [];
   return (
     <div class="stack outages" aria-busy={from.loading}>

@@ -70,6 +70,7 @@ function riskyPerson(person: Person) {
   const detail = (
     <>
       <Money of={row.spent_usd} /> of the person's {row.window} <Money of={row.limit_usd} />
+      {row.match && ` for ${row.match}`}
       <Unaccounted of={row} />
     </>
   );

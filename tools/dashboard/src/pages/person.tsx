@@ -162,6 +162,7 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
   const shared = useBudgets(sharedKey);
   // Their own budget and their being disabled have banners that end when the cause does.
   const isNews = error?.code !== "user_disabled" && !(error?.code === "budget_exceeded" && error.scope === "user");
+  const isSetHere = own?.disabled || inTeam?.disabled;
   const ofTeam = team && <a href={teamUrl(workspace, team)}>{tenants.teamName(team)}</a>;
   return (
     <Page
@@ -182,9 +183,22 @@ function Details({ person, tenants, loading }: { person: Profile; tenants: Tenan
             Their requests get 403 until it activates them again by SCIM. No setting here lifts that.
           </Banner>
         )}
-        {person.status === "disabled" && (!person.blocked_by_scim || own?.disabled || inTeam?.disabled) && (
-          <Banner tone="warn" title={`This person is disabled${own?.disabled ? "" : " in their team"}`}>
-            Their requests get 403. They work again once that is changed in the settings below.
+        {person.status === "disabled" && (!person.blocked_by_scim || isSetHere) && (
+          <Banner
+            tone="warn"
+            title={`This person is disabled${own?.disabled || !(own ?? isSetHere) ? "" : " in their team"}`}
+          >
+            {isSetHere
+              ? "Their requests get 403. They work again once that is changed in the settings below."
+              : own
+                ? "Their requests with that team's keys get 403. Open them from that team's page to change it."
+                : "Their requests get 403. An admin of the workspace can change that."}
+          </Banner>
+        )}
+        {!person.ids.length && (
+          <Banner tone="warn" title="Nobody is known by this id">
+            It has no recent requests, settings or keys in this workspace. Check its spelling. What you set here holds
+            for whoever brings it.
           </Banner>
         )}
         {refusal && <RefusalBanner of={refusal} />}

@@ -1,6 +1,6 @@
 // Adding and changing providers and their credentials.
 import { FormOpener, More, Opener } from "../components/actions";
-import { Affected, Items } from "../components/affected";
+import { Affected, Items, LostFallback } from "../components/affected";
 import { Fields, FormFoot, editing } from "../components/form";
 import { Loaded } from "../components/layout";
 import { Table, actionsColumn, textColumn } from "../components/table";
@@ -14,7 +14,6 @@ import {
   changesOf,
   providerPath,
   pruned,
-  fallbackUsers,
   removeProvider,
   requirePassed,
   setOrRemove,
@@ -315,7 +314,6 @@ export function ProviderActions({
 }) {
   const { name } = provider;
   const own = models.flatMap(({ id, providers }) => (providers.every((each) => each === name) ? id : []));
-  const users = fallbackUsers(models, own);
   return (
     <>
       <Opener label="Credentials" title={`Credentials of ${name}`}>
@@ -348,12 +346,7 @@ export function ProviderActions({
               The configuration's history can undo this.{own.length > 0 && " These models go with it:"}
               <Items of={own} />
             </div>
-            {users.length > 0 && (
-              <div>
-                These lose a fallback, and fail while their own deployments are down or paused:
-                <Items of={users} />
-              </div>
-            )}
+            <LostFallback models={models} gone={own} />
             <Affected filter={{ provider: name }} by="key" then="team" />
           </div>
         </FormOpener>

@@ -39,7 +39,7 @@ interface Exposed {
   providers: string[]; // that can serve it or one of its fallbacks now
 }
 
-const isHealthy = ({ state, rejected, failing }: Deployment) => state === "in_use" && !rejected && !failing;
+const isHealthy = ({ state, trouble }: Deployment) => state === "in_use" && !trouble;
 
 /** The models that at most one provider can serve now, the unserved first. A wildcard's count once they are used. */
 export function useExposedModels(deployments: Deployment[]) {

@@ -38,7 +38,7 @@ function stateOf(deployment: Deployment) {
   const { state, rejected, breaker, disabled } = deployment;
   if (disabled) return deployment.provider_disabled ? "paused" : state;
   if (rejected) return "rejected";
-  if (state === "in_use" && deployment.failing) return "failing";
+  if (state === "in_use" && deployment.trouble === "failing") return "failing";
   return breaker === "half_open" ? breaker : state;
 }
 

@@ -8,12 +8,12 @@ import { type Run, type RunList, runColumns } from "../components/runs";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, Bar, Money, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
-import { NONE, compact, count, counted, day, duration, percent, sum } from "../lib/format";
+import { NONE, compact, count, counted, duration, percent, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
 import { type Nusd, sumUsd } from "../lib/money";
 import { nameOf } from "../lib/names";
 import { type Receipt, callsModel } from "../lib/objects";
-import { boundMs, useRange } from "../lib/ranges";
+import { useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
 import { zoneWords } from "../lib/zone";
 import "../styles/conversation.css";
@@ -178,9 +178,6 @@ function AllRuns() {
   const range = useRange();
   const groups = useGroups();
   const runs = useGet<RunList>(withQuery("/admin/runs", range));
-  // The export sums runs by UTC days, so it asks for each that the range touches.
-  const date = (ms: number) => (ms ? day(ms) : null);
-  const days = { from: date(boundMs(range.since)), to: date(boundMs(range.until) - 1) };
   const nameOfUser = ({ first }: Run) => first?.user_name ?? first?.user;
   const person = ({ first }: Run) =>
     first?.user &&
@@ -194,7 +191,7 @@ function AllRuns() {
         actions={
           <>
             <Search />
-            <ExportCsv path={withQuery("/admin/spend", { by: "run", ...days })} name="runs" />
+            <ExportCsv path={withQuery("/admin/spend/breakdown", { ...range, by: "run", then: "key" })} name="runs" />
           </>
         }
       >

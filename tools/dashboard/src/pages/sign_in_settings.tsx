@@ -255,6 +255,9 @@ function RulesTrial({ issuer, index }: { issuer: Issuer; index: number }) {
   );
 }
 
+/** The file has its variables as they are written, and the page cannot learn their values. */
+const nameOfIssuer = ({ issuer }: Issuer) => issuer.replace(/\$\{(\w+)[^}]*\}/g, "<variable $1>");
+
 function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
   const path = [...ISSUERS_PATH, String(issuers.indexOf(issuer))];
   const remove = () =>
@@ -265,14 +268,14 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
         {(close) => <EditIssuer config={config} issuer={issuer} path={path} onDone={close} />}
       </Opener>
       <EditScim config={config} issuer={issuer} path={path} />
-      <FormOpener label="Delete" title={`Delete ${issuer.issuer}?`} submit="Delete" danger onSubmit={remove}>
+      <FormOpener label="Delete" title={`Delete ${nameOfIssuer(issuer)}?`} submit="Delete" danger onSubmit={remove}>
         Its tokens stop working at once, also yours if you signed in there. The master key keeps working.
       </FormOpener>
     </>
   );
   return (
     <Card
-      title={issuer.issuer}
+      title={nameOfIssuer(issuer)}
       actions={[
         <Opener label="Test the rules">{() => <RulesTrial issuer={issuer} index={issuers.indexOf(issuer)} />}</Opener>,
         config.editable && actions,

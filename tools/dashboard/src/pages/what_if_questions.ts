@@ -12,8 +12,6 @@ export interface Question {
   body: () => JsonObject;
 }
 
-const UNKNOWN_QUALITY = 0.5;
-
 const choose = (path: string, label: string, choices: Choice[]): Field => ({
   path,
   label,
@@ -29,24 +27,12 @@ function configWith({ file }: Config, path: string, value: unknown) {
   return sections.map(([name, section]) => `${name}: ${printJson(section)}\n`).join("") + (file.data?.fixed_text ?? "");
 }
 
-/** A rule matches the name as a request gives it, which may lack the provider. */
-function namesOf({ id, aliases }: Model, models: Model[]) {
-  const plain = id.slice(id.indexOf("/") + 1);
-  const sharing = models.filter((other) => other.id === plain || other.id.endsWith(`/${plain}`));
-  return [...new Set([id, ...aliases, sharing.length > 1 ? id : plain])];
-}
-
 export function anotherModel(config: Config, models: Model[], { from = "", to }: Edits): Question {
   const ids = ["auto", ...models.map(({ id }) => id)];
 
   function body() {
-    const model = models.find(({ id }) => id === from);
-    const rules = (model ? namesOf(model, models) : [from]).map((name) => ({
-      when: { model: name },
-      use: { model: to },
-    }));
     const present = (getPath(config.file.data?.document, "routing.rules") ?? []) as object[];
-    return { config: configWith(config, "routing.rules", [...rules, ...present]) };
+    return { config: configWith(config, "routing.rules", [{ when: { model: from }, use: { model: to } }, ...present]) };
   }
 
   return { fields: [choose("from", "Requests for", ids), choose("to", "Had gone to", ids)], body };
@@ -64,12 +50,12 @@ export function anotherPrice(config: Config, models: Model[], edits: Edits): Que
   const ids = models.map(({ id }) => id);
   const rates = [rate("input", "Input (USD a million)"), rate("output", "Output (USD a million)")];
 
-  /** A wildcard's model gets an entry. If its quality is unknown, `auto` must not begin to prefer it. */
-  function declared({ id, providers, quality }: Model) {
+  /** A wildcard's model gets an entry. If its quality is unknown, `auto` must still pass over it. */
+  function declared({ id, providers, by_name_only }: Model) {
     const wildcard = wildcardOf(config.models, id) ?? { id, provider: providers[0] };
     const written = wildcard.upstream_model?.replace("*", id.slice(wildcard.id.length - 1));
     const upstream_model = written ?? id.slice(id.indexOf("/") + 1);
-    return { quality: quality === UNKNOWN_QUALITY ? 0 : quality, ...wildcard, id, upstream_model };
+    return { ...(by_name_only && { quality: null }), ...wildcard, id, upstream_model };
   }
 
   function body() {

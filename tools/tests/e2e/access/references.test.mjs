@@ -106,6 +106,23 @@ const tollgate = (world, line) =>
     TOLLGATE_MASTER_KEY: MASTER_KEY,
   });
 
+// Tries to serve `sections` as the dashboard's forms do, by `tollgate reload --file`, and by editing the file.
+// Resolves with the three refusals.
+async function refusalsOf(world, sections) {
+  const before = fs.readFileSync(world.file, "utf8"),
+    local = `${world.folder}/local.yaml`;
+  const { document } = await must(admin(world, "GET", "/admin/config"));
+  const next = JSON.stringify({ ...document, ...basicsOf(world), keys: [], ...sections });
+  const told = [(await change(world, sections)).json.error?.message];
+  fs.writeFileSync(local, next);
+  const { code, stderr } = await tollgate(world, `reload --file ${local} --yes`);
+  told.push(code === 1 ? stderr : null);
+  fs.writeFileSync(world.file, next);
+  told.push((await admin(world, "POST", "/admin/reload")).json.error?.message);
+  fs.writeFileSync(world.file, before);
+  return told;
+}
+
 const tests = {
   async "the walk has every field of a stored object that names a provider, a model or a team"(world) {
     const { schemas } = (await must(admin(world, "GET", "/openapi.json"))).components;
@@ -122,14 +139,17 @@ const tests = {
     }
   },
 
-  async "each reference refuses the removal, is named when that is forced, and then blocks nothing"(world) {
+  async "each reference refuses the removal in all three ways, is named when that is forced, and then blocks nothing"(
+    world,
+  ) {
     for (const [schema, fields] of Object.entries(REFERENCES))
       for (const [field, value] of Object.entries(fields)) {
         await must(change(world, whole(world)));
         const [path, ...end] = await store(world, schema, field, value);
         const refused = await change(world, without(world));
         assert.equal(outcome(refused), "409 in_use", `${schema} ${field}`);
-        assert.ok(refused.json.error.message.includes(` in ${field}`), refused.json.error.message);
+        for (const message of await refusalsOf(world, without(world)))
+          assert.ok(message?.includes(` in ${field}`), `${schema} ${field}: ${message}`);
         assert.deepEqual(await dead(world), []);
         await must(change(world, without(world), "?force=true"));
         assert.deepEqual(
@@ -173,29 +193,24 @@ const tests = {
 
   async "each user in the file is named, by the API, by the command and by a reload"(world) {
     const share = (from, to) => ({ rules: [{ when: { model: from, percent: 10 }, use: { model: to } }] });
-    for (const [sections, user] of [
+    const fallsBack = { ...model("kept", "stays"), fallback: ["lost"] };
+    const NO_USERS = { routing: {}, cache: {} };
+    for (const [sections, user, staying] of [
       [{ routing: share("kept", "lost") }, "routing.rules[1].use.model"],
       [{ routing: share("lost", "kept") }, "rules.when.model"],
       [{ routing: { default_model: "lost" } }, "routing.default_model"],
       [{ routing: { fallback_chain: ["kept", "lost"] } }, "routing.fallback_chain[2]"],
       [{ routing: { allowed_providers: ["goes"] } }, "routing.allowed_providers[1]"],
       [{ cache: { semantic: { embedding_model: "lost" } } }, "cache.semantic.embedding_model"],
+      [{}, "models[lost].provider", { models: whole(world).models }],
+      [{ models: [fallsBack, model("lost", "goes")] }, "models[kept].fallback", { models: [fallsBack] }],
     ]) {
-      const rest = { routing: {}, cache: {}, ...sections };
+      const rest = { ...NO_USERS, ...sections };
       await must(change(world, { ...whole(world), ...rest }));
-      const before = fs.readFileSync(world.file, "utf8"),
-        local = `${world.folder}/local.yaml`;
-      const { document } = await must(admin(world, "GET", "/admin/config"));
-      const next = JSON.stringify({ ...document, ...basicsOf(world), keys: [], ...without(world) });
-      const told = [(await change(world, without(world))).json.error?.message];
-      fs.writeFileSync(local, next);
-      told.push((await tollgate(world, `reload --file ${local}`)).stderr);
-      fs.writeFileSync(world.file, next);
-      told.push((await admin(world, "POST", "/admin/reload")).json.error?.message);
-      fs.writeFileSync(world.file, before);
+      const told = await refusalsOf(world, { ...without(world), ...staying });
       for (const message of told) assert.ok(message?.includes(user), `${user}: ${message}`);
     }
-    await must(change(world, { routing: {}, cache: {} }));
+    await must(change(world, NO_USERS));
   },
 
   async "removing a provider's last credential, or a private network in use, is announced"(world) {

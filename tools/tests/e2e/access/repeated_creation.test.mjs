@@ -50,6 +50,20 @@ const tests = {
     assert.equal((await create(node, "keys", BODIES.keys, "x".repeat(256))).status, 400);
   },
 
+  async "a rotation is made once, at whichever node it is repeated"({ nodes }) {
+    const { id } = (await create(nodes[0], "keys", BODIES.keys, "to rotate")).json;
+    const rotate = (node, header) => create(node, `keys/${id}/rotate`, { overlap_seconds: 0 }, header);
+    for (const [at, header] of ["first", "second"].entries()) {
+      const { secret_prefix } = (await rotate(nodes[at], header)).json;
+      for (const node of nodes) {
+        const again = await rotate(node, header);
+        assert.deepEqual([again.status, again.text.includes(id)], [409, true], again.text);
+        assert.equal((await api(node, "GET", `/keys/${id}`)).secret_prefix, secret_prefix);
+      }
+    }
+    assert.equal((await create(nodes[1], "keys", BODIES.keys, "to rotate")).status, 409);
+  },
+
   async "of two writes with one ETag at two nodes, one succeeds"({ nodes }) {
     const { id } = await api(nodes[0], "POST", "/keys", { name: "raced" });
     const patch = (node, etag, body) =>

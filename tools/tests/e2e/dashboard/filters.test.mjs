@@ -14,7 +14,7 @@ workspaces: [{ id: default, users: { header: X-User } }, { id: lab }]
 teams: [{ id: web }]
 keys: [{ name: app, secret: ${KEY}, team: web }, { name: other, secret: ${OTHER_KEY}, workspace: lab }]
 `;
-const ROUTING = "rules: [{ when: { model: old, percent: 50 }, use: { model: new } }]";
+const ROUTING = "default_priority: cost, rules: [{ when: { model: old, percent: 50 }, use: { model: new } }]";
 
 const ELSEWHERE = ["since", "until", "limit", "cursor", "format", "node"]; // the range, the pages and the export
 
@@ -25,6 +25,7 @@ const FILTERS = {
   team: ["Team", "web", 2],
   user: ["User", "ada", 1],
   run: ["Run", "nightly", 1],
+  external_id: ["External id", "order-7", 1],
   project: ["Project", "shop", 0],
   endpoint: ["Endpoint", "shop/ask", 0],
   model: ["Model", "old", 1],
@@ -59,7 +60,9 @@ const tests = {
     assert.deepEqual(names.sort(), Object.keys(FILTERS).sort(), "a new filter needs its field, and a row here");
 
     const headers = { "x-user": "ada", "x-gateway-run": "nightly", "x-gateway-tags": "job=a" };
-    await world.ask("/v1/chat/completions", chat("nickname"), { headers });
+    await world.ask("/v1/chat/completions", chat("nickname"), {
+      headers: { ...headers, "x-client-request-id": "order-7" },
+    });
     await world.ask("/v1/chat/completions", chat("unknown"), { headers: { "user-agent": "claude-cli/2.1" } });
     await world.ask("/v1/messages", chat("new", { max_tokens: 1 }), { key: OTHER_KEY });
     await stored(world, 3);
@@ -91,6 +94,39 @@ const tests = {
     assert.deepEqual(figures("old"), [30 - moved, "$0.50", 0]);
     assert.deepEqual(figures("new"), [moved, "$1.00", Math.round((100 * failed) / moved)]);
     assert.deepEqual(Object.keys(rows[0]).slice(-3), ["First token p50", "First token p95", "Cached"]);
+  },
+
+  async "a page says when a name is unknown, a budget is for some models, or the file locks a field"(tab, world) {
+    await admin(world, "PATCH", "people/eve", { budget: { models: [{ match: "old", daily_usd: 9 }] } });
+    await world.ask("/v1/chat/completions", chat("new"), { headers: { "x-gateway-run": "exported" } });
+    await tab.open("people");
+    await tab.sees("daily for old");
+    tab.expectFailure("404");
+    await tab.open("person?user=nobody", null);
+    await tab.sees("Nobody is known by this id");
+    await tab.go("Routing");
+    assert.equal(await tab.top.locator("fieldset.locked select:disabled").count(), 1);
+    await tab.go("Requests");
+    await tab.click("More filters");
+    await tab.fill({ User: "nobody" });
+    await tab.press("Enter");
+    await tab.sees("No person matches.");
+    await tab.go("Runs");
+    await tab.comesTo(async () => (await tab.exportCsv()).includes("exported"), true);
+  },
+
+  async "the wizard saves from its first step, and a form's error names no line"(tab, world) {
+    await admin(world, "POST", "projects", { id: "shop" });
+    await tab.open("endpoints");
+    await tab.click("New endpoint");
+    await tab.submit({ "Name in the path": "ask" }, "Save endpoint");
+    assert.equal((await admin(world, "GET", "projects/shop")).endpoints.length, 1);
+    tab.expectFailure("400");
+    await tab.go("Routing");
+    const card = tab.card("Circuit breaker and rules");
+    await tab.fill({ "Open at error rate (0 to 1)": "7" }, card);
+    await tab.click("Save", card);
+    assert.match(await card.getByRole("alert").textContent(), /^[^\n/]*error_rate[^\n]*$/);
   },
 };
 

@@ -288,7 +288,10 @@ const tests = {
     await tab.open(`key?id=${owned.id}`, null);
     await tab.sees("Its owner is disabled");
     await tab.go("People");
-    assert.equal((await tab.table("People")).find(({ Person }) => Person.startsWith("gone")).Status, "disabled");
+    assert.equal(
+      (await tab.table("People")).find(({ Person }) => Person.startsWith("gone")).Status,
+      "disabled in a team",
+    );
   },
 
   async "a deposit takes a key's mark away, and the ledger shows usage as a day"(tab, world) {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { chat, post } from "../support/harness.mjs";
 import { openWeek } from "../support/week.mjs";
 import { Tab, admin, browserSuite } from "./browser.mjs";
+import { races } from "./two_tabs.mjs";
 import { walks } from "./walk.mjs";
 
 async function statusOf(world, key, model = "north/small") {
@@ -241,4 +242,8 @@ async function open(build) {
   return world;
 }
 
-export const suites = [browserSuite("mishaps", open, tests), browserSuite("every form and button", open, walks)];
+export const suites = [
+  browserSuite("mishaps", open, tests),
+  browserSuite("every form and button", open, walks),
+  browserSuite("forms in two tabs", open, races),
+];

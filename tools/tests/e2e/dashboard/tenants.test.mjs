@@ -118,13 +118,12 @@ const tests = {
     assert.match(await banner(tab), /^This key expired on 2020-01-02 08:34Its/);
     await tab.inspect("key-unused");
 
-    assert.equal(await statusOf(world, world.keys.helpdesk), 402);
-    const oldest = (await admin(world, "GET", "receipts?format=jsonl&team=support")).at(-1);
+    const first = await receiptOf(world, (await call(world, world.keys.helpdesk)).id);
     await tab.go("Keys");
     await follow(tab, "helpdesk");
     assert.equal(
       await banner(tab),
-      `Refusing since ${minuteOf(oldest)}Its own daily budget is spent. The configuration file sets it, so raise it there. See that request`,
+      `Refusing since ${minuteOf(first).slice(11)}Its own daily budget is spent. The configuration file sets it, so raise it there. See that request`,
     );
   },
 
@@ -186,17 +185,13 @@ const tests = {
       assert.equal(refused.status, 402, name);
       keys.push({ ...key, headers, refuser: budget, refused, since: await sinceOf(world, refused) });
     }
+    assert.equal(await statusOf(world, world.keys.helpdesk), 402);
     await tab.open("keys");
     const rows = await tab.table("Keys");
     for (const { name, refuser, since } of keys)
       assert.equal(rows.find((row) => row.Key.startsWith(name)).Status.replace(since, ""), refuser);
     await tab.inspect("keys-refused");
     await tab.go("Budgets");
-    // Only a row in sight asks since when.
-    for (const mark of await tab.top.locator('table[aria-label="Budgets"] .badge > [aria-busy]').all()) {
-      await mark.scrollIntoViewIfNeeded();
-      await mark.getByText("since").waitFor();
-    }
     assert.equal((await tab.table("Budgets")).filter((row) => row.Outlook.startsWith("Refusing since")).length, 6);
     await tab.inspect("budgets-refused");
     assert.match((await tab.table("Refused people"))[0].Reason, /^ada's daily budget has \$0.05 left/);
@@ -219,12 +214,11 @@ const tests = {
     const [own] = keys,
       refresh = () => tab.press("r");
     await follow(tab, "own");
-    assert.ok(
-      (await banner(tab)).includes(
-        `Its own daily budget has $0.05 left, but the last request could have cost up to $${/up to (\S+)/.exec(own.refused.error.message)[1]}.`,
-      ),
-      await banner(tab),
-    );
+    const [, needed] =
+      /Its own daily budget has \$0.05 left, but the last request could have cost up to \$(\S+)\. /.exec(
+        await banner(tab),
+      );
+    assert.ok(own.refused.error.message.includes(`up to ${(Math.ceil(needed * 100) / 100).toFixed(2)} USD`), needed);
     await tab.inspect("key-refused");
     assert.equal(await statusOf(world, own.secret, {}, chat("north/small")), 200);
     await refresh();

@@ -8,14 +8,14 @@ const TEXT_FIELD = ":is(input[type=text], textarea):enabled:visible";
 // Those in a form are its own, and the others only change what is shown.
 const BUTTONS = "button:not(form *, th *, .messages *, .code *, [aria-pressed], [aria-label], .repeats)";
 
-const dialogs = (tab) => tab.page.locator("dialog[open]").count();
-const labelsOf = (tab) =>
+export const dialogs = (tab) => tab.page.locator("dialog[open]").count();
+export const labelsOf = (tab) =>
   tab.top
     .locator(BUTTONS)
     .evaluateAll((all) => all.map((each) => [each.closest("section")?.ariaLabel ?? "", each.textContent].join("\n")));
 
 // The first such button of its card, with its menu opened.
-async function buttonOf(tab, label) {
+export async function buttonOf(tab, label) {
   const at = (await labelsOf(tab)).indexOf(label);
   if (at < 0) return null;
   const button = tab.top.locator(BUTTONS).nth(at);

@@ -338,8 +338,12 @@ const tests = {
   async "a wildcard's model gets no entry that would let auto choose it"(world) {
     const unrated = world.config.replace("far\n    quality: 0.7\n", "far\n");
     await world.gateway.reload(unrated);
-    const refused = await decide(world, await find(world, "fallback", "far/lab/one"), "apply");
-    assert.deepEqual([...refusal(refused), file(world)], [409, "cannot_edit", unrated]);
+    const found = await find(world, "fallback", "far/lab/one");
+    await decide(world, found, "apply");
+    const model = (await admin(world, "GET", "/models")).data.find(({ id }) => id === "far/lab/one");
+    assert.deepEqual([model.from_wildcard, model.by_name_only], [false, true]);
+    await decide(world, found, "undo");
+    assert.equal(file(world), unrated);
     await world.gateway.reload(world.config);
   },
 

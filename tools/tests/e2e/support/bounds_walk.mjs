@@ -123,6 +123,7 @@ export const ENTRIES = {
   "POST /admin/budgets/reset": one([200, 200], budgetOf),
   "POST /admin/budgets/carry": one([200, 200], (things) => ({ body: { ...budgetOf(things).body, spent_usd: "0.01" } })),
   "POST /admin/budgets/release": one([200, 200], budgetOf),
+  "GET /admin/refusals": list(filters),
   "GET /admin/standing": list(({ key }) => ({ query: `keys=${key}` })),
   "GET /admin/personal-keys": list(({ workspace, team, label }) =>
     ["", `workspace=${workspace}`, `team=${team}`, `user=${label}-person`].map((query) => ({ query })),

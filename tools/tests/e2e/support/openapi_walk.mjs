@@ -190,6 +190,7 @@ async function tenants(call) {
   for (const target of [person, "/admin/people?order=used", "/admin/personal-keys?user=ada"]) await call("GET", target);
   await call("POST", "/admin/budgets/reset", { scope: "user", workspace: "w", id: "ada", window: "monthly" });
   await call("GET", `/admin/standing?keys=${(await call("GET", "/admin/keys")).data.map(({ id }) => id)}`);
+  await call("GET", "/admin/refusals?workspace=w");
   for (const verb of ["link", "part"]) await call("POST", `/admin/people/leaver/${verb}`, { id: "leaver@example.com" });
   await call("POST", "/admin/people/leaver/offboard?workspace=w");
   for (const target of ["/admin/people/ada/accounts?workspace=w", person]) await call("DELETE", target);
