@@ -112,14 +112,16 @@ bool draft_change_person(struct draft *draft);
 /* Fills in the person's id, user, workspace and team from the request. False: refused. */
 bool draft_identify_person(struct draft *draft, struct person_settings *person);
 
-/* draft_links.c. The first three make stages, and return false if refused. */
+/* draft_links.c. The first four make stages, and return false if refused. */
+bool draft_note_leaving(struct draft *draft, const char *id); /* If it is an address, another subject may take it. */
 bool draft_claim(struct draft *draft, const struct person_claim *claim);
 bool draft_learn_token(struct draft *draft, const struct person *person, const struct person_shown *shown);
 bool draft_release_address(struct draft *draft, const char *address); /* from the person under whom it counts */
 bool draft_regroup(struct draft *draft); /* TENANCY_LINK or TENANCY_PART. True: it is on its way. */
 bool draft_relink(struct draft *draft);  /* follow_owner.c. Likewise. */
 /* scim/links.c, as stages: links what SCIM shows of `user`, who may get further names. `before` may be NULL. */
-bool draft_link_scim_user(struct draft *draft, const struct scim_user_settings *before, struct scim_user_settings *user);
+bool draft_link_scim_user(
+	struct draft *draft, const struct scim_user_settings *before, struct scim_user_settings *user);
 
 bool draft_offboard(struct draft *draft); /* offboard.c. True: it is on its way. */
 /*

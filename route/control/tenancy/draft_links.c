@@ -121,6 +121,24 @@ static bool revoke_personal_keys(struct draft *d, const char *name)
 	return good;
 }
 
+/* Returns when the holder left, or when their settings were last changed: enabling them makes those no newcomer's. */
+static uint64_t held_until_ns(const struct draft *d, const struct person_link *held)
+{
+	const uint64_t left_ns = person_left_ns(ids_of(d), held);
+	struct person_id_list ids;
+	struct person_row_walk rows = {&draft_index(d)->people, .ids = &ids};
+	uint64_t until_ns = left_ns;
+
+	person_list_ids(ids_of(d), slice_of_string(held->name), &ids);
+	for (const struct person_settings *row; (row = people_next_row(&rows));) {
+		const struct tenant_meta *meta = &container_of(row, struct tenant, item.person)->meta;
+
+		if (meta->created_ns < left_ns && meta->updated_ns >= until_ns)
+			until_ns = meta->updated_ns + 1;
+	}
+	return until_ns;
+}
+
 /* An address that tokens have as their id passes between their subjects, as of the time when its holder left. */
 static bool pass(struct draft *d, const struct person_link *held, struct person_link *link)
 {
@@ -128,11 +146,24 @@ static bool pass(struct draft *d, const struct person_link *held, struct person_
 	const char *earlier = is_own_id && strcmp(held->name, held->person) == 0 ? held->subject : held->person;
 
 	link->earlier = config_copy(&d->memory, slice_of_string(earlier));
-	link->passed_ns = is_own_id ? person_left_ns(ids_of(d), held) : tenancy_wall_ns(d->tenancy);
+	link->passed_ns = is_own_id ? held_until_ns(d, held) : tenancy_wall_ns(d->tenancy);
 	if (is_own_id)
 		link->person = link->subject;
 	return leave_behind(d, link) && (!is_own_id || revoke_personal_keys(d, link->name)) &&
 	       stage_link(d, "pass", link);
+}
+
+bool draft_note_leaving(struct draft *d, const char *id)
+{
+	const struct person_link *held = person_link_of(ids_of(d), slice_of_string(id));
+	struct person_link link;
+
+	if (!held || !held->spelling || held->source != LINKED_BY_TOKEN)
+		return true;
+	link = *held;
+	link.earlier = link.subject;
+	link.issued_ns = tenancy_wall_ns(d->tenancy) + 1;
+	return stage_link(d, nullptr, &link);
 }
 
 /* ---- what tokens and SCIM show ---- */

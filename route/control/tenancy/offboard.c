@@ -201,6 +201,8 @@ static bool stage_all(struct offboarding *o)
 	good = (o->is_everywhere ? disable_everywhere(d) : draft_change_person(d)) &&
 	       revoke_keys(o, TENANT_PERSONAL_KEY, &o->personal_key_count) &&
 	       revoke_keys(o, TENANT_KEY, &o->virtual_key_count) && note_spellings(d, d->ask->offboarded, &o->ids);
+	for (unsigned i = 0; good && !o->person.team && i < o->ids.count; i++)
+		good = draft_note_leaving(d, o->ids.of[i].name);
 	draft_turn_to(d, TENANT_PERSON);
 	return good;
 }

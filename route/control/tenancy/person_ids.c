@@ -5,6 +5,7 @@
 #include "core/text.h"
 #include "route/control/tenancy/people.h"
 #include "route/control/tenancy/tenant.h"
+#include "route/control/tenancy/tenant_index.h"
 
 #include <strings.h>
 #include <sys/param.h>
@@ -114,30 +115,6 @@ bool person_is_of_issuer(const struct person_ids *ids, const char *id, const str
 		slice_of(id, prefix_bytes_of(ids, slice_of_string(id))), slice_of_string(issuer->user_prefix));
 }
 
-unsigned person_claims_of_token(const struct person_ids *ids, const struct person *person,
-	const struct person_shown *shown, struct person_claim claims[static TOKEN_CLAIMS_MAX])
-{
-	struct person_claim claim = {person->user, person->user, shown->subject, person->issuer, shown->issued_ns,
-		.is_unverified = shown->is_unverified && shown->email_is_id};
-	unsigned count = 0;
-
-	if (person_is_address(slice_of_string(person->user)))
-		claims[count++] = claim;
-	for (unsigned i = 0; !shown->is_unverified && i < SHOWN_ADDRESSES; i++) {
-		const struct slice address = slice_of_string(shown->addresses[i]);
-
-		claim.name = shown->addresses[i];
-		if (i != SHOWN_EMAIL &&
-			shown->is_verified) /* That holds for the email, and people may choose their name. */
-			break;
-		if (person_is_address(address) && !prefix_bytes_of(ids, address) &&
-			strcasecmp(claim.name, person->user) != 0 &&
-			person_may_link(ids, person->issuer, i == SHOWN_EMAIL && shown->is_verified))
-			claims[count++] = claim;
-	}
-	return count;
-}
-
 static bool is_alias(const struct person_link *link)
 {
 	return strcmp(link->name, link->person) != 0;
@@ -175,15 +152,67 @@ static bool has_left(const struct person_ids *ids, const char *person)
 	return disabled_ns(people, person) || scim_blocker(&people->scim, slice_of_string(person));
 }
 
-/* SCIM lifts its block when a newcomer gets the name. A user who had left before the link was made is a third one. */
-uint64_t person_left_ns(const struct person_ids *ids, const struct person_link *link)
+/*
+ * Returns the time just after the link's person was offboarded or lost the name in SCIM, or 0. Their block may be gone:
+ * SCIM lifts it when a newcomer gets the name, and admins do. So draft_note_leaving() makes the holder the link's
+ * earlier one too. A user who had left before the link was made is a third one.
+ */
+static uint64_t given_up_ns(const struct people *people, const struct person_link *link)
 {
-	const struct people *people = container_of(ids, struct people, ids);
 	const struct slice name = slice_of_string(link->name);
 	const uint64_t scim_ns = scim_given_up_ns(&people->scim, name);
 	const bool is_theirs = scim_ns > MAX(link->issued_ns, link->passed_ns) || scim_blocker(&people->scim, name);
 
-	return MAX(disabled_ns(people, link->person), is_theirs ? scim_ns + 1 : 0);
+	return MAX(is_of_subject(link, link->earlier) ? link->issued_ns : 0, is_theirs ? scim_ns + 1 : 0);
+}
+
+uint64_t person_left_ns(const struct person_ids *ids, const struct person_link *link)
+{
+	const struct people *people = container_of(ids, struct people, ids);
+	const uint64_t blocked_ns = disabled_ns(people, link->person), gone_ns = given_up_ns(people, link);
+
+	return MAX(blocked_ns, gone_ns);
+}
+
+/* Whether the holder of the address that is this token's id may still call. A block elsewhere is no leaving. */
+static bool is_still_held(const struct person_ids *ids, const struct person *person)
+{
+	const struct people *people = container_of(ids, struct people, ids);
+	const struct slice id = slice_of_string(person->user);
+	const struct person_link *link = person_link_of(ids, id);
+	const struct key_settings *key;
+
+	if (!link || !link->spelling || link->is_unverified || !person->key_id)
+		return false;
+	key = tenant_index_item(people->scim.tenants, TENANT_KEY, slice_of_string(person->key_id));
+	return key && !people_disable(people, key, id) && !given_up_ns(people, link);
+}
+
+unsigned person_claims_of_token(const struct person_ids *ids, const struct person *person,
+	const struct person_shown *shown, struct person_claim claims[static TOKEN_CLAIMS_MAX])
+{
+	struct person_claim claim = {person->user, person->user, shown->subject, person->issuer, shown->issued_ns,
+		.is_unverified = shown->is_unverified && shown->email_is_id};
+	unsigned count = 0;
+
+	if (person_is_address(slice_of_string(person->user))) {
+		claims[count++] = claim;
+		if (is_still_held(ids, person))
+			claims[0].issued_ns = 0;
+	}
+	for (unsigned i = 0; !shown->is_unverified && i < SHOWN_ADDRESSES; i++) {
+		const struct slice address = slice_of_string(shown->addresses[i]);
+
+		claim.name = shown->addresses[i];
+		if (i != SHOWN_EMAIL &&
+			shown->is_verified) /* That holds for the email, and people may choose their name. */
+			break;
+		if (person_is_address(address) && !prefix_bytes_of(ids, address) &&
+			strcasecmp(claim.name, person->user) != 0 &&
+			person_may_link(ids, person->issuer, i == SHOWN_EMAIL && shown->is_verified))
+			claims[count++] = claim;
+	}
+	return count;
 }
 
 /*
@@ -198,7 +227,7 @@ static enum claim_verdict judge_subject(
 
 	if (is_of_subject(link, claim->subject) || person_is_address(slice_of_string(link->subject)))
 		return CLAIM_IDLE;
-	left_ns = person_left_ns(ids, link);
+	left_ns = claim->issued_ns ? person_left_ns(ids, link) : 0;
 	if (!left_ns)
 		return has_passed_to_subject(link) ? CLAIM_IDLE : CLAIM_SHARES;
 	if (claim->issued_ns + NS_PER_S <= left_ns || person_is_address(slice_of_string(claim->subject)))
@@ -274,11 +303,28 @@ static bool borrows_address(const struct person_ids *ids, const struct person *p
 	       !person_is_same(ids, email, id);
 }
 
+/* Whether the token dates from before its address went from one SCIM user to the one who now has it. */
+static bool is_of_earlier_user(const struct person_ids *ids, const struct person *person, uint64_t issued_ns)
+{
+	const struct scim_index *scim = &container_of(ids, struct people, ids)->scim;
+	const struct issuer_settings *issuer = person->issuer;
+	const struct slice id = slice_of_string(person->user);
+	struct scim_walk users = {
+		scim, issuer, issuer->scim.id_from, .name = slice_after(id, prefix_bytes_of(ids, id))};
+	const struct scim_user_settings *user = issuer->scim.token ? scim_walk_next(&users) : nullptr;
+
+	return user && user->active &&
+	       issued_ns + NS_PER_S <= container_of(user, struct tenant, item.scim_user)->meta.created_ns &&
+	       issued_ns + NS_PER_S <= scim_given_up_ns(scim, id);
+}
+
 bool person_settle_id(const struct person_ids *ids, struct person *person, const struct person_shown *shown)
 {
 	const struct person_link *link = person_link_of(ids, slice_of_string(person->user));
 
 	if (shown->is_unverified && borrows_address(ids, person, shown))
+		return false;
+	if (link && link->spelling && is_of_earlier_user(ids, person, shown->issued_ns))
 		return false;
 	if (!link || !has_passed_to_subject(link))
 		return true;

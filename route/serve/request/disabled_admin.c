@@ -36,6 +36,28 @@ static bool explain_end(struct request *request, const char *place, const char *
 	return false;
 }
 
+/* The role was meant for whoever had the address before. If it was an id, its holder may be noted as `earlier` too. */
+static bool names_passed_address(
+	const struct person_ids *ids, const struct person *person, const struct claim_rule *rule)
+{
+	const struct person_link *link = rule->claim ? person_link_of(ids, slice_of_string(rule->value)) : nullptr;
+
+	return link && link->passed_ns &&
+	       (link->spelling || !person_is_same(ids, slice_of_string(link->earlier), slice_of_string(person->user)));
+}
+
+static bool inherits_role(const struct person_ids *ids, const struct person *person)
+{
+	for (unsigned i = 0; i < person->issuer->role_count; i++) {
+		const struct claim_rule *rule = &person->issuer->roles[i];
+
+		if ((rule == person->role_rule || person->further_roles[i / 64] >> i % 64 & 1) &&
+			names_passed_address(ids, person, rule))
+			return true;
+	}
+	return false;
+}
+
 bool disabled_admin_narrow(struct request *request, struct admin_bounds *bounds, struct api_error *refusal)
 {
 	const struct tenant_index *index = request->snapshot->keys;
@@ -52,6 +74,13 @@ bool disabled_admin_narrow(struct request *request, struct admin_bounds *bounds,
 	}
 	if (ending)
 		return explain_end(request, "workspace", ending->workspace, refusal);
+	if (inherits_role(&index->people.ids, request->person)) {
+		*refusal = api_error_of(403, SLICE("role_missing"),
+			SLICE("A rule of identity.issuers[].roles names an address that was somebody else's, so it gives no "
+			      "role. Ask the gateway's operator to remove that rule, or to name your 'sub' in it."),
+			SLICE_NONE);
+		return false;
+	}
 	if (!ids->count)
 		return true;
 	kept.list = arena_alloc(&request->arena, ids->count * sizeof(*kept.list));

@@ -336,6 +336,75 @@ addressesAsIds["SCIM offboards a newcomer, and a late change of the leaver does 
   assert.equal(await use(node, await signIn(world, "rae-2", address)), BLOCKED);
 };
 
+addressesAsIds["an address that was enabled after an offboarding still brings its next holder nothing"] = async (
+  world,
+) => {
+  const { node } = world,
+    address = "tam@example.com",
+    call = async (sub) => use(node, await signIn(world, sub, address, { iat: nowS() }));
+  await spend(4, () => call("tam-1"));
+  for (const [leaver, newcomer] of [
+    ["tam-1", "tam-2"],
+    ["tam-2", "tam-3"],
+  ]) {
+    await must(admin(node, "PATCH", `/admin/people/${address}`, { limits: { rpm: 99 } }));
+    await offboard(node, address);
+    for (const workspace of ["default", "other"])
+      await must(admin(node, "PATCH", `/admin/people/${address}?workspace=${workspace}`, { disabled: false }));
+    await restart(node);
+    assert.equal(await call(leaver), SPENT, "whoever comes back is who they were");
+    await spend(4, () => call(newcomer));
+    assert.deepEqual([await call(leaver), await idsOf(node, address)], [BORROWED, [newcomer, address]]);
+    const rpm = async (id) => (await personOf(node, id)).limits?.rpm ?? null;
+    assert.deepEqual([await rpm(leaver), await rpm(newcomer)], [99, null]);
+  }
+  await tollgate(world, "people link tam-3 --id tam-2");
+  assert.equal(await call("tam-2"), SPENT);
+};
+
+addressesAsIds["a block in another workspace gives a second subject no fresh budget"] = async (world) => {
+  const { node } = world,
+    address = "uma@example.com",
+    call = async (sub) => use(node, await signIn(world, sub, address, { iat: nowS() }));
+  await spend(4, () => call("uma-in-a"));
+  await must(admin(node, "PATCH", `/admin/people/${address}?workspace=other`, { disabled: true }));
+  assert.deepEqual([await call("uma-in-b"), await call("uma-in-a")], [SPENT, SPENT]);
+  await offboard(node, address);
+  assert.equal(await call("uma-in-b"), BLOCKED);
+};
+
+addressesAsIds["a new SCIM user with a leaver's name revives no token of the leaver's"] = async (world) => {
+  const { node } = world,
+    address = "val@example.com";
+  const leaver = await create(node, { userName: address }),
+    token = await signIn(world, "val-1", address, { iat: nowS() - 9 });
+  await spend(1, () => use(node, token));
+  await setActive(node, leaver, false);
+  await setActive(node, leaver, true);
+  await spend(1, () => use(node, token));
+  await expect(204, scim(node, "DELETE", `Users/${leaver.id}`));
+  assert.equal(await use(node, token), BLOCKED);
+  await create(node, { userName: address });
+  assert.equal(await use(node, token), BORROWED);
+  assert.equal(outcome(await ask(node, token, "POST", "/v1/me/keys", { name: "laptop" })), BORROWED);
+  assert.equal(await use(node, await signIn(world, "val-1", address, { iat: nowS() })), SERVED, "they are back");
+};
+
+async function aRoleStaysBehind(world) {
+  const { node } = world,
+    address = "chief@example.com";
+  const me = async (sub, more) =>
+    outcome(await ask(node, await signIn(world, sub, address, { iat: nowS(), ...more }), "GET", "/admin/me"));
+  assert.equal(await me("chief-1"), SERVED);
+  await offboard(node, address);
+  assert.equal(await me("chief-2"), "403 role_missing");
+  assert.equal(await use(node, await signIn(world, "chief-2", address)), SERVED);
+  assert.equal(await me("chief-2", { groups: ["platform"] }), SERVED, "an earlier rule gives them a role of their own");
+}
+
+for (const tests of [opaqueIds, addressesAsIds])
+  tests["a rule that names a leaver's address gives its next holder no role"] = aRoleStaysBehind;
+
 const twoIssuers = {
   async "equal addresses at two issuers are two people"({ node, issuers }) {
     for (const email_verified of [true, false, undefined])
@@ -388,7 +457,10 @@ const threeNodes = {
   },
 };
 
-const roles = [{ claim: "email", value: "boss@example.com", role: "admin" }];
+const roles = [
+  { claim: "groups", value: "platform", role: "viewer" },
+  ...["boss", "chief"].map((name) => ({ claim: "email", value: `${name}@example.com`, role: "admin" })),
+];
 
 export const suites = [
   {
@@ -398,7 +470,7 @@ export const suites = [
   },
   {
     name: "addresses as ids",
-    open: openWith(1, { user_claim: "email", scim: { token: SCIM_TOKEN } }),
+    open: openWith(1, { roles, user_claim: "email", scim: { token: SCIM_TOKEN } }),
     tests: addressesAsIds,
   },
   { name: "two issuers", open: openWith(1, { user_prefix: "a:" }, { user_prefix: "b:" }), tests: twoIssuers },
