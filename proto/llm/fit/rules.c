@@ -92,6 +92,7 @@ const struct fit_rules fit_groq = {
 	.name = {64, "_-", false},
 	.needs_properties = true,
 	.strict_needs_all = true,
+	RETURNS("reasoning"),
 	BY_EFFORT,
 	.fields = groq_fields,
 	.message_fields = groq_message_fields,

@@ -18,6 +18,7 @@ models:
   - { id: routed, provider: router, upstream_model: any }
   - { id: proxied-claude, provider: proxy, upstream_model: claude-sonnet-4-6,
       price: { input: 3, cache_write: 3.75, cache_write_1h: 6, output: 15 } }
+  - { id: groq-kimi, provider: groq, upstream_model: moonshotai/kimi-k2-instruct }
   - { id: compound, provider: groq, upstream_model: groq/compound }
   - { id: gpt, provider: openai, upstream_model: gpt-4o }
   - { id: listed, provider: openai, upstream_model: gpt-4o, capabilities: [chat] }
@@ -192,6 +193,20 @@ const tests = {
       messages = [asked, { role: "assistant", content: "Hi", reasoning_content: "Hm." }, asked];
     for (let turn = 0; turn < 2; turn++)
       assert.equal((await world.ask(CHAT, chat("unknown-mistral", { messages }))).status, 200);
+    assert.deepEqual(world.calls.map(thinks), [true, false, false]);
+  },
+
+  async "so is a model of Groq that does not reason"(world) {
+    const thinks = ({ body }) => "reasoning" in body.messages[1],
+      refusal = { error: { message: "messages[1].reasoning: reasoning is not supported with this model" } };
+    await world.answer((call) => thinks(call) && [400, refusal]);
+    const asked = { role: "user", content: "Hi" },
+      content = [
+        { type: "thinking", thinking: "Hm.", signature: "" },
+        { type: "text", text: "Hi" },
+      ];
+    const request = chat("groq-kimi", { messages: [asked, { role: "assistant", content }, asked], max_tokens: 99 });
+    for (let turn = 0; turn < 2; turn++) assert.equal((await world.ask("/v1/messages", request)).status, 200);
     assert.deepEqual(world.calls.map(thinks), [true, false, false]);
   },
 
