@@ -259,6 +259,16 @@ static void bedrock_charges_more_in_govcloud_and_for_nova_abroad(void **)
 	assert_int_equal(charge_nusd("bedrock", "global.openai.gpt-5.4", usage), 265000000);
 }
 
+static void nova_writes_its_cache_for_nothing_in_every_region(void **)
+{
+	const struct usage usage = {.prompt_tokens = 100000, .cache_write_tokens = 100000};
+	const char *const models[] = {"us.amazon.nova-pro-v1:0", "eu.amazon.nova-pro-v1:0", "ca.amazon.nova-lite-v1:0",
+		"apac.amazon.nova-micro-v1:0", "jp.amazon.nova-2-lite-v1:0"};
+
+	for (size_t i = 0; i < countof(models); i++)
+		assert_int_equal(charge_nusd("bedrock", models[i], usage), 0);
+}
+
 static void flex_costs_what_a_batch_does_at_the_three_clouds(void **)
 {
 	const struct usage usage = {
@@ -350,6 +360,7 @@ int main(void)
 		cmocka_unit_test(mantle_has_its_own_names_and_charges_more_for_long_prompts),
 		cmocka_unit_test(azure_charges_bings_rate_for_a_search_except_with_claude),
 		cmocka_unit_test(bedrock_charges_more_in_govcloud_and_for_nova_abroad),
+		cmocka_unit_test(nova_writes_its_cache_for_nothing_in_every_region),
 		cmocka_unit_test(flex_costs_what_a_batch_does_at_the_three_clouds),
 		cmocka_unit_test(flex_keeps_its_ratio_to_a_written_price),
 	};

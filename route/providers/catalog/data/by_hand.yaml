@@ -244,17 +244,17 @@ providers:
   - { names: "*us-gov.xai.grok-4.6", price: { input: 2.64, cached_input: 0.66, output: 7.92 } }
   - { names: "*us-gov.xai.grok-4.7", price: { input: 2.64, cached_input: 0.66, output: 7.92 } }
   # These also differ by the region that is called. Frankfurt stands for Europe.
-  - { names: "*apac.amazon.nova-2-lite", price: { input: 0.396, cached_input: 0.099, output: 3.311 } }
-  - { names: "*apac.amazon.nova-lite", price: { input: 0.063, cached_input: 0.01575, output: 0.252 } }
-  - { names: "*apac.amazon.nova-micro", price: { input: 0.037, cached_input: 0.00925, output: 0.148 } }
-  - { names: "*apac.amazon.nova-pro", price: { input: 0.84, cached_input: 0.21, output: 3.36 } }
-  - { names: "*ca.amazon.nova-lite", price: { input: 0.064, cached_input: 0.016, output: 0.256 } }
-  - { names: "*eu.amazon.nova-2-lite", price: { input: 0.429, cached_input: 0.10725, output: 3.597 } }
-  - { names: "*eu.amazon.nova-lite", price: { input: 0.078, cached_input: 0.0195, output: 0.312 } }
-  - { names: "*eu.amazon.nova-micro", price: { input: 0.046, cached_input: 0.0115, output: 0.184 } }
-  - { names: "*eu.amazon.nova-pro", price: { input: 1.05, cached_input: 0.2625, output: 4.2 } }
+  - { names: "*apac.amazon.nova-2-lite", price: { input: 0.396, cached_input: 0.099, cache_write: 0, output: 3.311 } }
+  - { names: "*apac.amazon.nova-lite", price: { input: 0.063, cached_input: 0.01575, cache_write: 0, output: 0.252 } }
+  - { names: "*apac.amazon.nova-micro", price: { input: 0.037, cached_input: 0.00925, cache_write: 0, output: 0.148 } }
+  - { names: "*apac.amazon.nova-pro", price: { input: 0.84, cached_input: 0.21, cache_write: 0, output: 3.36 } }
+  - { names: "*ca.amazon.nova-lite", price: { input: 0.064, cached_input: 0.016, cache_write: 0, output: 0.256 } }
+  - { names: "*eu.amazon.nova-2-lite", price: { input: 0.429, cached_input: 0.10725, cache_write: 0, output: 3.597 } }
+  - { names: "*eu.amazon.nova-lite", price: { input: 0.078, cached_input: 0.0195, cache_write: 0, output: 0.312 } }
+  - { names: "*eu.amazon.nova-micro", price: { input: 0.046, cached_input: 0.0115, cache_write: 0, output: 0.184 } }
+  - { names: "*eu.amazon.nova-pro", price: { input: 1.05, cached_input: 0.2625, cache_write: 0, output: 4.2 } }
   - { names: "*eu.deepseek.v3.2", price: { input: 0.74, output: 2.22 } }
-  - { names: "*jp.amazon.nova-2-lite", price: { input: 0.396, cached_input: 0.099, output: 3.311 } }
+  - { names: "*jp.amazon.nova-2-lite", price: { input: 0.396, cached_input: 0.099, cache_write: 0, output: 3.311 } }
   - { names: "writer.palmyra-x5*", context_window: 1040000 }
   - { names: "amazon.nova-* meta.llama*", lacks_native_schema: true }
 
