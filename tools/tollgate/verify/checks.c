@@ -171,6 +171,8 @@ static void check_cache(struct verification *v)
 	memcpy(first_deployment, v->last.deployment, sizeof(first_deployment));
 	/* The gateway's own retry may have read the cache already. */
 	first_nusd = receipt->cached_tokens > receipt->prompt_tokens / 4 ? 0 : receipt->input_nusd;
+	if (receipt->wrote_cache_free) /* as at Nova: no read can cost less than that */
+		first_nusd = 0;
 	for (unsigned call = 2; call <= calls; call++) {
 		sleep(2 * (call - 2)); /* an entry may take seconds to appear */
 		if (!verify_ask(v, &request))

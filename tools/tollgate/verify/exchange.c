@@ -212,10 +212,13 @@ static void read_receipt(struct verification *v)
 		.is_capped = cap && cap < x->limit_tokens,
 		.has_hooks = client_first(c, 0, "guardrails.checks") != JSON_NONE,
 		.attempt_status = (unsigned)verify_number(c, client_first(c, 0, "fallback.attempts"), "status")};
-	for (json_ref at = client_first(c, 0, "cost.items"); at != JSON_NONE; at = json_next(c->parser, at))
+	for (json_ref at = client_first(c, 0, "cost.items"); at != JSON_NONE; at = json_next(c->parser, at)) {
+		if (client_has_text(c, at, "kind", "cache_write") && !verify_nusd(c, at, "usd"))
+			x->receipt.wrote_cache_free = true;
 		if (client_has_text(c, at, "kind", "input") ||
 			slice_starts_with(verify_text(c, at, "kind"), SLICE("cache_")))
 			x->receipt.input_nusd += verify_nusd(c, at, "usd");
+	}
 	if (*x->code &&
 		client_find(c, 0, "error.code") != JSON_NONE) /* not every API's errors have the gateway's code */
 		verify_copy(x->code, sizeof(x->code), verify_text(c, 0, "error.code"));

@@ -104,7 +104,7 @@ struct verify_receipt {
 	uint64_t prompt_tokens, output_tokens, cached_tokens;
 	uint64_t stream_ms; /* from the first content to the end */
 	int64_t input_nusd; /* all but the output */
-	bool is_capped, has_hooks;
+	bool is_capped, has_hooks, wrote_cache_free;
 	unsigned attempt_status; /* the provider's, of the first attempt that failed */
 };
 
