@@ -84,8 +84,9 @@ static const struct schema_field hook_fields[] = {
 		.meaning = "Leaves out system and developer messages. Only the file may set this field and those "
 			   "below."),
 	SERVICE_ROW("provider", SCHEMA_STRING, provider, .min = 1, .max = 64,
-		.meaning = "The provider whose first credential authenticates the calls to the service. That credential "
-			   "is not used if it is `disabled` or `from_caller`."),
+		.meaning =
+			"The provider whose first credential authenticates the calls to the service. That credential "
+			"is not used if it is `disabled` or `from_caller`."),
 	SERVICE_ROW("guardrail_id", SCHEMA_STRING, guardrail_id, .check = check_model_id, .expected = "an id or an ARN",
 		.meaning = "`bedrock`: the guardrail."),
 	SERVICE_ROW("guardrail_version", SCHEMA_STRING, guardrail_version, .check = check_name,

@@ -155,7 +155,8 @@ static const struct schema_field variant_fields[] = {
 		.offset = offsetof(struct price_variant, price),
 		PRESENT(struct price_variant, price.known),
 		.required = true,
-		.meaning = "Its rates. Those that it leaves out are [filled in](providers.md#your-own-price), except in "
-			   "a catalog file."},
+		.meaning =
+			"Its rates. Those that it leaves out are [filled in](providers.md#your-own-price), except in "
+			"a catalog file."},
 };
 const struct schema price_variant_schema = SCHEMA(variant_fields);

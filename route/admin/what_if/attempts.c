@@ -320,8 +320,8 @@ static bool was_made(const struct trial *trial, uint64_t deployment)
 }
 
 /*
- * The past call may have held less than the replay does, since an exact limit keeps money for a failed attempt. So where a
- * budget refused the attempt, the replay gives back what it holds, and asks for the whole price.
+ * The past call may have held less than the replay does, since an exact limit keeps money for a failed attempt. So
+ * where a budget refused the attempt, the replay gives back what it holds, and asks for the whole price.
  */
 static bool fits_budgets(struct trial *trial, const struct candidate *candidate)
 {

@@ -227,8 +227,9 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 			call, &message, SLICE("This workspace's balance does not cover this request.")),
 		.scope = budget_scope_name(BUDGET_BALANCE),
 		.final = true};
-	return refuse_money(call,
-		(struct kept_refusal){.place = BUDGET_BALANCE, .window = BUDGET_WINDOWS, .needed_nusd = limit->ask.nusd});
+	return refuse_money(
+		call, (struct kept_refusal){
+			      .place = BUDGET_BALANCE, .window = BUDGET_WINDOWS, .needed_nusd = limit->ask.nusd});
 }
 
 static enum call_step over_budget(
