@@ -270,7 +270,8 @@ int starter_write(const struct starter *starter, struct text *yaml)
 	if (starter->is_file && !has_top_level(text_slice(yaml), SLICE("agents")))
 		add(yaml,
 			"\n# Claude Code fetches these settings after /login, with a hook that names a fallback that has\n"
-			"# answered. `merge` keeps the rules of each machine's managed-settings.json.\n"
+			"# answered. `merge` keeps most of each machine's managed-settings.json, but not keys such\n"
+			"# as policyHelper and defaultMode. Delete this section if your machines need those.\n"
 			"agents:\n  claude_code:\n    managedSourcesBehavior: merge\n");
 	add_drain_timeout(starter, yaml);
 	return rc;
