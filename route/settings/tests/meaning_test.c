@@ -43,7 +43,7 @@ static struct settings_meaning meaning_of(const char *providers, const char *mod
 		"cluster: { enabled: true, keys: ['AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA='] }\n",
 		providers, models);
 	settings = settings_parse_source(&(struct config_source){.yaml = slice_of_string(yaml)},
-		&(struct model_lister){list, ""}, fail_on, NULL, NULL);
+		&(struct model_lister){.list = list, .price_update = ""}, fail_on, NULL, NULL);
 	meaning = *settings_meaning(settings);
 	settings_free(settings);
 	return meaning;
