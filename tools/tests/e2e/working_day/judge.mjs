@@ -195,10 +195,19 @@ function waitOfRequestS({ person, startS, sentS, refusals }, lines, day) {
   const outputUsd = (line, tokens) => usdOf(line, "output", person.seat.tokenLimit ?? tokens),
     likelyUsd = (line) => uncachedUsd(line) + outputUsd(line, RESERVED_TOKENS),
     halfUsd = (line) => (uncountedUsd(line) + outputUsd(line, OUTPUT_TOKENS_MAX)) / 2;
-  const reservedUsd = sum(inFlight, (line) =>
-    day.estimates ? Math.max(likelyUsd(line), halfUsd(line)) : 2 * halfUsd(line),
+  const reservationUsd = (line) => (day.estimates ? Math.max(likelyUsd(line), halfUsd(line)) : 2 * halfUsd(line));
+  // Calls wait in order, so one that came earlier and still waits is in the way too. It has no bill, and counts like this one.
+  const waiting = [...day.outcomes.values()].filter(
+    (other) =>
+      other.person === person &&
+      other.startS < startS &&
+      other.startS + other.seconds > startS &&
+      !before.some(({ turn }) => turn === other.turn.id),
   );
-  return inFlight.length > 1 && takenUsd(before, day) + reservedUsd > moneyUsd(person) ? sentS - startS : 0;
+  const rivals = [...inFlight, ...waiting.flatMap(() => inFlight.slice(-1))];
+  return rivals.length > 1 && takenUsd(before, day) + sum(rivals, reservationUsd) > moneyUsd(person)
+    ? sentS - startS
+    : 0;
 }
 
 // The manual gives a virtual key a `tpm`. Whether a prompt is cached shows only afterwards, so the turn's own counts in full.
