@@ -34,6 +34,7 @@ const TOP_TOKENS_PER_S = 1000,
   READ_ON_S = 3600;
 const MINUTE_S = 60,
   CLIENT_TIMEOUT_S = 600;
+const HANDOVER_S = 4; // Calls that wait for money poll for it, and a node's notice of a wait lasts this long.
 const FIRST_CHECK_S = 3; // A guardrail service needs 120 requests for a new conversation of 500 kB, eight in each step of the clock.
 
 export const promptTokens = ({ fresh, cached, written }) => fresh + cached + written;
@@ -196,17 +197,19 @@ function waitOfRequestS({ person, startS, sentS, refusals }, lines, day) {
     likelyUsd = (line) => uncachedUsd(line) + outputUsd(line, RESERVED_TOKENS),
     halfUsd = (line) => (uncountedUsd(line) + outputUsd(line, OUTPUT_TOKENS_MAX)) / 2;
   const reservationUsd = (line) => (day.estimates ? Math.max(likelyUsd(line), halfUsd(line)) : 2 * halfUsd(line));
-  // Calls wait in order, so one that came earlier and still waits is in the way too. It has no bill, and counts like this one.
-  const waiting = [...day.outcomes.values()].filter(
+  const isShort = (rivals) =>
+    rivals.length > 1 && takenUsd(before, day) + sum(rivals, reservationUsd) > moneyUsd(person);
+  if (isShort(inFlight)) return sentS - startS;
+  // A sibling that waits too, or has just ended, has no line in flight. It counts like this turn, but only for a few seconds.
+  const siblings = [...day.outcomes.values()].filter(
     (other) =>
       other.person === person &&
-      other.startS < startS &&
-      other.startS + other.seconds > startS &&
-      !before.some(({ turn }) => turn === other.turn.id),
+      other.startS <= sentS &&
+      other.startS + other.seconds > startS - HANDOVER_S &&
+      !inFlight.some(({ turn }) => turn === other.turn.id),
   );
-  const rivals = [...inFlight, ...waiting.flatMap(() => inFlight.slice(-1))];
-  return rivals.length > 1 && takenUsd(before, day) + sum(rivals, reservationUsd) > moneyUsd(person)
-    ? sentS - startS
+  return isShort([...inFlight, ...siblings.flatMap(() => inFlight.slice(-1))])
+    ? Math.min(sentS - startS, HANDOVER_S)
     : 0;
 }
 
