@@ -64,7 +64,7 @@ export function anotherPrice(config: Config, models: Model[], edits: Edits): Que
     const priced = applyEdits(rates, edits, own ?? declared(model));
     const all = own
       ? config.models.map((entry) => (entry === own ? priced : entry))
-      : [...config.models, pruned(priced)];
+      : [...config.models, { ...(model.by_name_only && { quality: null }), ...(pruned(priced) as object) }];
     return { config: configWith(config, "models", all) };
   }
 
