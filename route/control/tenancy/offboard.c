@@ -190,6 +190,13 @@ static bool disable_everywhere(struct draft *d)
 	return good;
 }
 
+/* Only this frees their address. Somebody who still works in another workspace may show a second subject there. */
+static bool leaves_gateway(const struct offboarding *o)
+{
+	return !o->person.team && ((o->is_everywhere && !o->draft->ask->actor.bounds) ||
+					  tenant_workspace_count(draft_index(o->draft)) == 1);
+}
+
 static bool stage_all(struct offboarding *o)
 {
 	static const char patch[32 + BUFFER_PADDING_BYTES] = "{\"disabled\":true}";
@@ -201,7 +208,7 @@ static bool stage_all(struct offboarding *o)
 	good = (o->is_everywhere ? disable_everywhere(d) : draft_change_person(d)) &&
 	       revoke_keys(o, TENANT_PERSONAL_KEY, &o->personal_key_count) &&
 	       revoke_keys(o, TENANT_KEY, &o->virtual_key_count) && note_spellings(d, d->ask->offboarded, &o->ids);
-	for (unsigned i = 0; good && !o->person.team && i < o->ids.count; i++)
+	for (unsigned i = 0; good && leaves_gateway(o) && i < o->ids.count; i++)
 		good = draft_note_leaving(d, o->ids.of[i].name);
 	draft_turn_to(d, TENANT_PERSON);
 	return good;

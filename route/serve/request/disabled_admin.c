@@ -2,6 +2,9 @@
 
 #include "core/arena_text.h"
 #include "route/control/tenancy/tenant_index.h"
+#include "route/oidc/person.h"
+
+#include <strings.h>
 
 static enum admin_span span_of(const struct admin_bounds *bounds)
 {
@@ -36,14 +39,29 @@ static bool explain_end(struct request *request, const char *place, const char *
 	return false;
 }
 
-/* The role was meant for whoever had the address before. If it was an id, its holder may be noted as `earlier` too. */
+/* An address that is the id of an issuer's tokens is linked with that issuer's prefix. NULL: it has no link. */
+static const struct person_link *link_of_address(
+	const struct person_ids *ids, const struct issuer_settings *issuer, struct slice address)
+{
+	char id[PERSON_NAME_BYTES];
+	const struct person_link *own =
+		person_make_id(ids->callers, issuer, address, id) ? person_link_of(ids, slice_of_string(id)) : nullptr;
+
+	return own ? own : person_link_of(ids, address);
+}
+
+/* The role was meant for whoever had the address before. Offboarding notes its present holder as `earlier` instead. */
 static bool names_passed_address(
 	const struct person_ids *ids, const struct person *person, const struct claim_rule *rule)
 {
-	const struct person_link *link = rule->claim ? person_link_of(ids, slice_of_string(rule->value)) : nullptr;
+	const struct person_link *link =
+		rule->claim ? link_of_address(ids, person->issuer, slice_of_string(rule->value)) : nullptr;
 
-	return link && link->passed_ns &&
-	       (link->spelling || !person_is_same(ids, slice_of_string(link->earlier), slice_of_string(person->user)));
+	if (!link || !link->passed_ns)
+		return false;
+	if (link->spelling && link->earlier && link->subject && strcasecmp(link->earlier, link->subject) == 0)
+		return true;
+	return !person_is_same(ids, slice_of_string(link->earlier), slice_of_string(person->user));
 }
 
 static bool inherits_role(const struct person_ids *ids, const struct person *person)

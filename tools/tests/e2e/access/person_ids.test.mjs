@@ -41,6 +41,11 @@ const restart = (node) => node.stop().then(() => node.start());
 const hasSpent = (node, id, calls) =>
   until(async () => (await personOf(node, id)).windows[0].spent_usd === usd(calls), `${id} has made ${calls} calls`);
 
+async function enable(node, id) {
+  for (const workspace of ["default", "other"])
+    await must(admin(node, "PATCH", `/admin/people/${id}?workspace=${workspace}`, { disabled: false }));
+}
+
 async function tollgate({ build, node }, line) {
   const env = { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY };
   const { code, stdout, stderr } = await run(`${build}/tollgate`, line.split(" "), env);
@@ -349,8 +354,7 @@ addressesAsIds["an address that was enabled after an offboarding still brings it
   ]) {
     await must(admin(node, "PATCH", `/admin/people/${address}`, { limits: { rpm: 99 } }));
     await offboard(node, address);
-    for (const workspace of ["default", "other"])
-      await must(admin(node, "PATCH", `/admin/people/${address}?workspace=${workspace}`, { disabled: false }));
+    await enable(node, address);
     await restart(node);
     assert.equal(await call(leaver), SPENT, "whoever comes back is who they were");
     await spend(4, () => call(newcomer));
@@ -371,6 +375,21 @@ addressesAsIds["a block in another workspace gives a second subject no fresh bud
   assert.deepEqual([await call("uma-in-b"), await call("uma-in-a")], [SPENT, SPENT]);
   await offboard(node, address);
   assert.equal(await call("uma-in-b"), BLOCKED);
+};
+
+addressesAsIds["an offboarding from another workspace makes no second person"] = async (world) => {
+  const { node } = world;
+  for (const [name, key, query] of [
+    ["wes", await tokenOf({ nodes: [node] }, { workspaces: ["other"] }), ""],
+    ["xia", MASTER_KEY, "?workspace=other"],
+  ]) {
+    const address = `${name}@example.com`,
+      token = (application) => signIn(world, `${name}-in-${application}`, address, { iat: nowS() });
+    const own = await personalKey(node, await token("a"));
+    await spend(4, () => use(node, own));
+    await must(ask(node, key, "POST", `/admin/people/${address}/offboard${query}`));
+    for (const each of [await token("b"), await token("a"), own]) assert.equal(await use(node, each), SPENT);
+  }
 };
 
 addressesAsIds["a new SCIM user with a leaver's name revives no token of the leaver's"] = async (world) => {
@@ -400,10 +419,44 @@ async function aRoleStaysBehind(world) {
   assert.equal(await me("chief-2"), "403 role_missing");
   assert.equal(await use(node, await signIn(world, "chief-2", address)), SERVED);
   assert.equal(await me("chief-2", { groups: ["platform"] }), SERVED, "an earlier rule gives them a role of their own");
+  await offboard(node, address);
+  await enable(node, address);
+  assert.equal(await me("chief-2"), "403 role_missing", "a newcomer who left and came back is still a newcomer");
 }
 
 for (const tests of [opaqueIds, addressesAsIds])
   tests["a rule that names a leaver's address gives its next holder no role"] = aRoleStaysBehind;
+
+addressesAsIds["a link gives an admin whose account was recreated their role back"] = async (world) => {
+  const { node } = world,
+    address = "boss@example.com";
+  const me = async (sub) =>
+    outcome(await ask(node, await signIn(world, sub, address, { iat: nowS() }), "GET", "/admin/me"));
+  assert.equal(await me("boss-1"), SERVED);
+  await offboard(node, address);
+  assert.equal(await me("boss-2"), "403 role_missing");
+  await tollgate(world, "people link boss-2 --id boss-1");
+  await enable(node, address);
+  assert.equal(await me("boss-2"), SERVED);
+};
+
+const prefixedAddresses = {
+  async "a rule that names a leaver's address gives its next holder no role"({ node, issuers }) {
+    const me = async (issuer, sub, email) =>
+      outcome(await ask(node, await issuer.token({ sub, email, iat: nowS() }), "GET", "/admin/me"));
+    const prefixes = ["a:", ""];
+    for (const [name, order] of [
+      ["chief", [0, 1]],
+      ["boss", [1, 0]],
+    ])
+      for (const i of order) {
+        const email = `${name}@example.com`;
+        assert.equal(await me(issuers[i], `${name}-1`, email), SERVED, "the other issuer's leaver is somebody else");
+        await offboard(node, prefixes[i] + email);
+        assert.equal(await me(issuers[i], `${name}-2`, email), "403 role_missing");
+      }
+  },
+};
 
 const twoIssuers = {
   async "equal addresses at two issuers are two people"({ node, issuers }) {
@@ -478,6 +531,11 @@ export const suites = [
     name: "an issuer without a prefix",
     open: openWith(1, { user_claim: "email" }, { user_prefix: "b:" }),
     tests: twoIssuers,
+  },
+  {
+    name: "addresses with a prefix",
+    open: openWith(1, { roles, user_claim: "email", user_prefix: "a:" }, { roles, user_claim: "email" }),
+    tests: prefixedAddresses,
   },
   { name: "ids at three nodes", open: openWith(3, {}), tests: threeNodes },
 ];
