@@ -61,6 +61,10 @@ bool config_file_has_version(struct edit *edit)
 	return edit->file.text.data;
 }
 
+void edit_mute_lasting_warnings(struct edit *)
+{
+}
+
 void config_file_apply(struct edit *edit, struct slice text)
 {
 	edit->job->applied = slice_of(config_copy(&run.memory, text), text.size);
