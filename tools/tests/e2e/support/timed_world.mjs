@@ -1,5 +1,6 @@
 // A scripted world whose clock a test moves, and streams that the test writes piece by piece.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { ownClock } from "../../faults/host.mjs";
 import { MASTER_KEY, post, until } from "./harness.mjs";
 import { EVENTS, STREAM, chunk, openScripted } from "./scripted_world.mjs";
@@ -7,6 +8,17 @@ import { skip } from "./skip.mjs";
 
 export const CHAT = "/v1/chat/completions",
   WORD = chunk({ content: "word" });
+
+// A step of the clock within a turn looks like a turn that was held up, and the shard then postpones its timers.
+function areShardsAsleep(pid) {
+  try {
+    return fs
+      .readdirSync(`/proc/${pid}/task`)
+      .every((id) => !/\(shard\/\d+\) [RD]/.test(fs.readFileSync(`/proc/${pid}/task/${id}/stat`, "utf8")));
+  } catch {
+    return !fs.existsSync(`/proc/${pid}`); // a thread or the process has ended
+  }
+}
 
 export async function openTimed(build, yaml, routing = "breaker: { consecutive_failures: 1 }") {
   const clock = ownClock();
@@ -27,6 +39,7 @@ export async function openTimed(build, yaml, routing = "breaker: { consecutive_f
   };
   const pass = async (seconds) => {
     await settle();
+    await until(() => areShardsAsleep(world.gateway.child.pid), "the shards sleep");
     clock.set((offsetS += seconds));
     await settle();
   };
